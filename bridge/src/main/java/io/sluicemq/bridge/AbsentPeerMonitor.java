@@ -8,9 +8,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,8 +33,22 @@ final class AbsentPeerMonitor {
         this.broker = broker;
         this.loop = broker.homeLoop();
         this.timeout = timeout;
+    }
+
+    /** Starts the timeout for the queues that were recovered, or whose virtual host has moved to this broker. */
+    void watchExistingQueues() {
         if (timeout.isPositive()) {
-            loop.execute(() -> schedule(this::retireOthers)); // for the recovered queues
+            broker.retireLinkQueues(loop, (virtualHost, queue) -> {
+                Link link = new Link(virtualHost, requireNonNull(BridgeQueueSpec.linkOf(queue)));
+                loop.execute(() -> watch(link));
+                return false;
+            });
+        }
+    }
+
+    private void watch(Link link) {
+        if (!connections.containsKey(link) && !BridgeEntry.nameOf(link.key).equals(link.key)) {
+            absent.computeIfAbsent(link, _ -> schedule(() -> retire(link)));
         }
     }
 
@@ -56,20 +68,15 @@ final class AbsentPeerMonitor {
         Link link = new Link(virtualHost, key);
         connections.merge(link, -1, Integer::sum);
         if (connections.remove(link, 0) && timeout.isPositive()) {
-            absent.put(link, schedule(() -> {
-                absent.remove(link);
-                retireOthers();
-            }));
+            watch(link);
         }
     }
 
-    /** Retires the queues of the peers that are neither connected nor within their timeout. */
-    private void retireOthers() {
-        Set<Link> expected = new HashSet<>(connections.keySet());
-        expected.addAll(absent.keySet());
+    private void retire(Link link) {
+        absent.remove(link);
         broker.retireLinkQueues(loop, (virtualHost, queue) -> {
             String key = requireNonNull(BridgeQueueSpec.linkOf(queue));
-            boolean retired = !BridgeEntry.nameOf(key).equals(key) && !expected.contains(new Link(virtualHost, key));
+            boolean retired = link.equals(new Link(virtualHost, key));
             if (retired) {
                 LogEvent.PEER_ABSENT.log(LOG,
                         "Queue '{}' in virtual host '{}' no longer collects messages for link '{}'",

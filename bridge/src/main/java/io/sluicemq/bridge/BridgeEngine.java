@@ -153,6 +153,7 @@ public final class BridgeEngine implements BridgeAdmin {
                 steps.add(on(dialer.loop(), dialer::start));
             }
         }
+        absentPeers.watchExistingQueues();
         environment.broker().retireLinkQueues(home, (virtualHost, queue) -> isObsolete(virtualHost, queue, configs));
         steps.add(inDoubt.release(each -> isRemoved(each, configs), "the entry was removed"));
         return allOf(steps);

@@ -302,6 +302,15 @@ public final class Journal {
         return pin;
     }
 
+    /** Returns an upper bound of the bytes that the journal can still take. Blocks. */
+    public long freeBytes() throws IOException {
+        long retained = segmentUsage().stream().mapToLong(SegmentUsage::retainedBytes).sum();
+        long allocated =
+                segmentUsage().stream().mapToLong(each -> each.end - each.start).sum() + options.segmentBytes();
+        long limit = Math.min(disk.usableBytes(), Long.MAX_VALUE / 2) - options.diskFreeLimitBytes() + allocated;
+        return Math.max(0, (options.maxBytes() == 0 ? limit : Math.min(limit, options.maxBytes())) - retained);
+    }
+
     void unpin(SegmentPin pin) {
         pins.remove(pin);
         wakeHousekeeper();

@@ -27,6 +27,9 @@ public interface VirtualHostStore {
     /** Starts to read what a restart would keep of a frozen copy. */
     Export export(String name);
 
+    /** Returns an upper bound of the bytes that an import can write. */
+    CompletableFuture<Long> freeBytes();
+
     /** Starts to create a copy, which is frozen once it is complete. The broker must not have one. */
     Import beginImport(String name, long epoch, long move);
 

@@ -238,7 +238,7 @@ public final class BrokerEngine implements BridgeBroker {
                 }));
     }
 
-    /** @param worker runs the steps of an import that would delay an event loop; they do not block */
+    /** @param worker runs the steps of an import that would delay an event loop */
     public VirtualHostStore virtualHostStore(Executor worker) {
         return new EngineHostStore(
                 this, hosts, contexts, journal, queueIds, checkpoints, worker);

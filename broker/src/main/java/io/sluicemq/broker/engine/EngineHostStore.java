@@ -15,6 +15,7 @@ import io.sluicemq.broker.placement.HostImport;
 import io.sluicemq.broker.placement.HostSnapshot;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.Journal;
+import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -58,6 +59,17 @@ record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, Loop
     @Override
     public CompletableFuture<VirtualHostSize> measure(String name) {
         return on(name, host -> HostSnapshot.take(host, contexts, false)).thenApply(HostSnapshot::size);
+    }
+
+    @Override
+    public CompletableFuture<Long> freeBytes() {
+        return CompletableFuture.supplyAsync(() -> {
+            try {
+                return journal.freeBytes();
+            } catch (IOException e) {
+                throw new IllegalStateException("cannot determine the free disk space: " + e.getMessage(), e);
+            }
+        }, worker);
     }
 
     @Override

@@ -44,6 +44,8 @@ public final class MoveCoordinator {
     /** The key of the drain's steps. No virtual host has this name. */
     private static final String DRAIN = "";
 
+    record FreeSpace(long bytes) {}
+
     private final String self;
     private final CatalogReplica replica;
     private final ShardNetwork network;
@@ -69,7 +71,8 @@ public final class MoveCoordinator {
         this.store = store;
         this.executor = executor;
         this.delayed = delayed;
-        for (String service : List.of(MoveRequest.SIZE, MoveRequest.OPEN, MoveRequest.READ, MoveRequest.PROGRESS)) {
+        for (String service : List.of(MoveRequest.SIZE, MoveRequest.SPACE, MoveRequest.OPEN, MoveRequest.READ,
+                MoveRequest.PROGRESS)) {
             network.serve(service, (_, body) -> serve(service, CatalogJson.decode(body, MoveRequest.class)));
         }
         replica.addListener(() -> executor.execute(this::advance));
@@ -81,18 +84,33 @@ public final class MoveCoordinator {
 
     /** Sends a request to any shard, including this one. Thread-safe. */
     <T extends Record> CompletableFuture<T> request(String shard, String service, MoveRequest request, Class<T> type) {
-        return (shard.equals(self) ? serve(service, request) : network.request(shard, service, CatalogJson.encode(request)))
+        return (shard.equals(self)
+                ? serve(service, request)
+                : network.request(shard, service, CatalogJson.encode(request)))
                 .thenApply(body -> CatalogJson.decode(body, type));
+    }
+
+    /** Completes with why the contents forbid a move, if they do. A full target would block its other virtual hosts. */
+    CompletableFuture<Optional<String>> check(String name, VirtualHostSize size, String target, boolean discard) {
+        return request(target, MoveRequest.SPACE, new MoveRequest(name, 0, 0), FreeSpace.class)
+                .thenApply(free -> size.bytes() > free.bytes
+                        ? Optional.of("it has " + size.bytes() + " bytes, and shard " + target + " has space for "
+                                + free.bytes)
+                        : Optional.ofNullable(MoveRules.refusal(size, discard)));
     }
 
     private CompletableFuture<byte[]> serve(String service, MoveRequest request) {
         return completedFuture(request.virtualHost()).thenComposeAsync(name -> {
-            MoveSide side = sides.get(name) instanceof MoveSide found && found.move.epoch() == request.move() ? found : null;
+            MoveSide side =
+                    sides.get(name) instanceof MoveSide found && found.move.epoch() == request.move() ? found : null;
             if (service.equals(MoveRequest.SIZE)) {
                 return store.measure(name).thenApply(CatalogJson::encode);
+            } else if (service.equals(MoveRequest.SPACE)) {
+                return store.freeBytes().thenApply(bytes -> CatalogJson.encode(new FreeSpace(bytes)));
             } else if (service.equals(MoveRequest.PROGRESS)) {
                 return completedFuture(
-                        CatalogJson.encode(side instanceof MoveTarget target ? target.progress() : MoveTarget.Progress.NONE));
+                        CatalogJson.encode(
+                                side instanceof MoveTarget target ? target.progress() : MoveTarget.Progress.NONE));
             } else if (side instanceof MoveSource source && isFrozenFor(store.copies().get(name), source.move)) {
                 return service.equals(MoveRequest.OPEN) ? source.open() : source.read(request.piece());
             }
@@ -105,7 +123,8 @@ public final class MoveCoordinator {
     }
 
     private boolean reportsFrozen(String shard, MoveSide side) {
-        return replica.statuses().get(shard) instanceof ShardStatus status && isFrozenFor(status.copies().get(side.name), side.move);
+        return replica.statuses().get(shard) instanceof ShardStatus status
+                && isFrozenFor(status.copies().get(side.name), side.move);
     }
 
     private void runAndAdvance(Runnable task) {
@@ -169,7 +188,8 @@ public final class MoveCoordinator {
         if (isFrozenFor(copy, side.move)) {
             write(side.name, catalog -> MoveRules.commit(catalog, side.name, side.move), catalog -> {
                 if (catalog.placements().get(side.name) instanceof Placement now && now.epoch() == side.move.epoch()) {
-                    LogEvent.MOVE_COMPLETED.log(LOG, "Moved vhost '{}' here from shard {}", side.name, placement.shard());
+                    LogEvent.MOVE_COMPLETED.log(LOG, "Moved vhost '{}' here from shard {}", side.name,
+                            placement.shard());
                 }
             });
         } else if (side.failure instanceof MoveFailure failure) {
@@ -188,14 +208,16 @@ public final class MoveCoordinator {
                 step(name, () -> store.activate(name, placement.epoch()));
             }
         } else if (copy.state() == State.PARTIAL
-                || (replica.statuses().get(placement.shard()) instanceof ShardStatus holder && holder.holds(name, placement))) {
+                || (replica.statuses().get(placement.shard()) instanceof ShardStatus holder
+                        && holder.holds(name, placement))) {
             step(name, () -> store.delete(name));
         }
     }
 
     private void cancel(MoveSide side, MoveFailure failure) {
         write(side.name, catalog -> MoveRules.cancel(catalog, side.name, side.move, failure), catalog -> {
-            if (catalog.placements().get(side.name) instanceof Placement now && now.moveFailure().equals(failure.reason())) {
+            if (catalog.placements().get(side.name) instanceof Placement now
+                    && now.moveFailure().equals(failure.reason())) {
                 LogEvent.MOVE_FAILED.log(LOG, "Cancelled the move of vhost '{}': {}", side.name, failure.reason());
             }
         });
@@ -209,23 +231,33 @@ public final class MoveCoordinator {
             catalog.leastLoaded(shard -> statuses.get(shard) instanceof ShardStatus status && status.confirmed())
                     .ifPresent(shard -> step(DRAIN, () -> new CatalogOperations(replica).transfer(shard)));
         } else if (remaining.stream().allMatch(name -> MoveRules.placement(catalog, name).move() == null)) {
-            remaining.stream().filter(name -> drainTarget(catalog, name).isPresent()).findFirst().ifPresent(name -> step(
-                    DRAIN, () -> store.measure(name).thenCompose(size -> replica.update(now -> beginQueued(now, name, size)))));
+            remaining.stream().filter(name -> drainTarget(catalog, name).isPresent()).findFirst()
+                    .ifPresent(name -> step(
+                            DRAIN, () -> beginQueued(catalog, name)));
         }
     }
 
     private Optional<String> drainTarget(Catalog catalog, String name) {
-        return catalog.placements().get(name) instanceof Placement placement && placement.drain() != Placement.Drain.NONE
-                && placement.shard().equals(self) ? MoveRules.chooseTarget(catalog, name, replica.statuses()) : Optional.empty();
+        return catalog.placements().get(name) instanceof Placement placement
+                && placement.drain() != Placement.Drain.NONE
+                && placement.shard().equals(self)
+                        ? MoveRules.chooseTarget(catalog, name, replica.statuses())
+                        : Optional.empty();
     }
 
-    private Catalog beginQueued(Catalog catalog, String name, VirtualHostSize size) {
-        return drainTarget(catalog, name).map(target -> {
-            boolean discard = MoveRules.placement(catalog, name).drain() == Placement.Drain.QUEUED_DISCARDING;
-            return MoveRules.refusal(size, discard) instanceof String refusal
-                    ? MoveRules.withFailure(catalog, name, new MoveFailure(refusal, false))
-                    : MoveRules.begin(catalog, name, target, discard);
-        }).orElse(catalog);
+    private CompletableFuture<?> beginQueued(Catalog catalog, String name) {
+        Placement placement = MoveRules.placement(catalog, name);
+        String target = drainTarget(catalog, name).orElseThrow();
+        boolean discard = placement.drain() == Placement.Drain.QUEUED_DISCARDING;
+        return store.measure(name).thenCompose(size -> check(name, size, target, discard))
+                .thenCompose(refusal -> replica.update(now -> {
+                    if (!placement.equals(now.placements().get(name))
+                            || MoveRules.refusal(now, name, target, replica.statuses()) != null) {
+                        return now;
+                    }
+                    return refusal.map(reason -> MoveRules.withFailure(now, name, new MoveFailure(reason, false)))
+                            .orElseGet(() -> MoveRules.begin(now, name, target, discard));
+                }));
     }
 
     /** Does nothing while the catalog is unavailable; its return is an event. */

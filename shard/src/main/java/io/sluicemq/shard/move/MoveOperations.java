@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -69,9 +70,16 @@ public final class MoveOperations implements MoveAdmin {
                 : MoveRules.refusal(catalog, name, target, statuses);
         CompletableFuture<VirtualHostSize> measured = MoveRules.sourceRefusal(name, placement, statuses) != null
                 ? completedFuture(UNKNOWN)
-                : coordinator.request(placement.shard(), MoveRequest.SIZE, new MoveRequest(name, 0, 0), VirtualHostSize.class);
-        return measured.thenApply(size -> new Preview(name, placement.shard(), target, size,
-                FIXED_MILLIS + size.bytes() / BYTES_PER_MILLI, refusal != null ? refusal : MoveRules.refusal(size, discard)));
+                : coordinator.request(placement.shard(), MoveRequest.SIZE, new MoveRequest(name, 0, 0),
+                        VirtualHostSize.class);
+        return measured.thenCompose(size -> {
+            CompletableFuture<Optional<String>> checked = target == null || refusal != null
+                    ? completedFuture(Optional.ofNullable(refusal))
+                    : coordinator.check(name, size, target, discard);
+            long millis = FIXED_MILLIS + size.bytes() / BYTES_PER_MILLI;
+            return checked.thenApply(
+                    reason -> new Preview(name, placement.shard(), target, size, millis, reason.orElse(null)));
+        });
     }
 
     @Override
@@ -115,7 +123,8 @@ public final class MoveOperations implements MoveAdmin {
         return update(latest -> latest).thenCompose(_ -> update(catalog -> {
             Placement placement = MoveRules.placement(catalog, name);
             if (placement.move() == null) {
-                throw new ShardRequestException("vhost '" + name + "' is not moving; it is on shard " + placement.shard());
+                throw new ShardRequestException(
+                        "vhost '" + name + "' is not moving; it is on shard " + placement.shard());
             }
             return MoveRules.withFailure(catalog, name, new MoveFailure("an operator cancelled the move", false));
         }));
@@ -155,7 +164,8 @@ public final class MoveOperations implements MoveAdmin {
                 Placement placement = MoveRules.placement(catalog, name);
                 if (!placement.partitioned() && placement.move() == null) {
                     String target = MoveRules.chooseTarget(planned, name, replica.statuses()).orElse(null);
-                    measured = measured.thenCompose(_ -> preview(catalog, name, target, discard)).thenAccept(previews::add);
+                    measured = measured.thenCompose(_ -> preview(catalog, name, target, discard))
+                            .thenAccept(previews::add);
                     planned = target == null ? planned : MoveRules.begin(planned, name, target, discard);
                 }
             }
@@ -186,8 +196,8 @@ public final class MoveOperations implements MoveAdmin {
                         .thenAccept(text -> remaining.add("vhost '" + name + "' " + text));
             }
             if (placements.stream().anyMatch(Placement::partitioned)) {
-                described = described.thenCompose(_ -> partitions.apply(shard)).handle((obstacles, error) ->
-                        remaining.addAll(error == null ? obstacles : List.of(MoveFailure.of(shard, error).reason())));
+                described = described.thenCompose(_ -> partitions.apply(shard)).handle((obstacles, error) -> remaining
+                        .addAll(error == null ? obstacles : List.of(MoveFailure.of(shard, error).reason())));
             }
             return described.thenApply(_ -> {
                 if (catalog.shard().equals(shard)) {
@@ -196,7 +206,8 @@ public final class MoveOperations implements MoveAdmin {
                 if (!remaining.isEmpty() && replica.unavailable() instanceof String reason) {
                     remaining.add(reason);
                 }
-                return new DrainStatus(remaining, !names.isEmpty() && placements.stream().allMatch(MoveOperations::isLeftBehind));
+                return new DrainStatus(remaining,
+                        !names.isEmpty() && placements.stream().allMatch(MoveOperations::isLeftBehind));
             });
         });
     }
@@ -211,7 +222,8 @@ public final class MoveOperations implements MoveAdmin {
         if (placement.partitioned()) {
             return completedFuture("has a partition here");
         } else if (placement.move() != null) {
-            return status(name, placement).thenApply(status -> "is moving to shard " + status.target() + ": " + status.reason()
+            return status(name, placement).thenApply(status -> "is moving to shard " + status.target() + ": "
+                    + status.reason()
                     + (status.totalBytes() == 0 ? "" : ", " + 100 * status.copiedBytes() / status.totalBytes() + "%"));
         } else if (isLeftBehind(placement)) {
             return completedFuture("stays until the drain is started again"
@@ -228,7 +240,9 @@ public final class MoveOperations implements MoveAdmin {
             Catalog next = catalog.withDraining(shard, false);
             for (String name : catalog.virtualHostsOn(shard)) {
                 Placement placement = MoveRules.placement(catalog, name);
-                next = placement.shard().equals(shard) ? next.withPlacement(name, placement.withDrain(Placement.Drain.NONE)) : next;
+                next = placement.shard().equals(shard)
+                        ? next.withPlacement(name, placement.withDrain(Placement.Drain.NONE))
+                        : next;
             }
             return next;
         });

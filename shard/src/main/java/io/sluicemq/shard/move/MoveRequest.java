@@ -3,12 +3,14 @@ package io.sluicemq.shard.move;
 /**
  * The body of the requests between shards.
  *
- * @param move the epoch of the move; 0 for {@link #SIZE}
+ * @param move the epoch of the move; 0 for {@link #SIZE} and {@link #SPACE}
  * @param piece for {@link #READ}, the number of pieces that the target has received
  */
 record MoveRequest(String virtualHost, long move, long piece) {
     /** Asks the holder for the current size. */
     static final String SIZE = "move-size";
+    /** Asks a possible target for its free space. */
+    static final String SPACE = "move-space";
     /** Asks the source to start the export from its beginning, and for its size. */
     static final String OPEN = "move-open";
     /** Asks the source for the next piece. */

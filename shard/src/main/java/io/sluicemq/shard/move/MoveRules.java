@@ -55,14 +55,18 @@ final class MoveRules {
             return "shard " + target + " is draining";
         } else if (status == null || !status.confirmed()) {
             return "shard " + target + " is unavailable";
-        } else if (status.copies().get(name) instanceof VirtualHostCopy old && old.state() == VirtualHostCopy.State.ACTIVE) {
-            return "shard " + target + " has an unused copy of it, which 'sluicemq shard accept " + target + "' deletes";
+        } else if (status.copies().get(name) instanceof VirtualHostCopy old
+                && old.state() == VirtualHostCopy.State.ACTIVE) {
+            return "shard " + target + " has an unused copy of it, which 'sluicemq shard accept " + target
+                    + "' deletes";
         }
-        List<String> links = new ArrayList<>(requireNonNull(statuses.get(placement.shard())).links().getOrDefault(name, List.of()));
+        List<String> links =
+                new ArrayList<>(requireNonNull(statuses.get(placement.shard())).links().getOrDefault(name, List.of()));
         links.removeAll(status.links().getOrDefault(name, List.of()));
         return links.isEmpty()
                 ? null
-                : "the configuration of shard " + target + " lacks its bridges or federations " + String.join(", ", links);
+                : "the configuration of shard " + target + " lacks its bridges or federations "
+                        + String.join(", ", links);
     }
 
     /** Returns why the contents forbid a move, or null. */

@@ -8,7 +8,8 @@ abstract sealed class MoveSide permits MoveSource, MoveTarget {
     final String name;
     final Placement.Move move;
     /** The first failure, for which the coordinator cancels the move. */
-    @Nullable MoveFailure failure;
+    @Nullable
+    MoveFailure failure;
 
     MoveSide(String name, Placement.Move move) {
         this.name = name;

@@ -55,7 +55,8 @@ final class MoveTarget extends MoveSide {
 
     private void readAfter(CompletableFuture<Void> written, VirtualHostStore.Import copy) {
         then(request(MoveRequest.READ, pieces++).thenCombine(written, (piece, _) -> piece), piece -> {
-            progress = new Progress(Math.min(progress.totalBytes, progress.copiedBytes + piece.length), progress.totalBytes);
+            progress = new Progress(Math.min(progress.totalBytes, progress.copiedBytes + piece.length),
+                    progress.totalBytes);
             if (piece.length == 0) {
                 received.complete(null);
             } else {

@@ -29,12 +29,15 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     public List<HttpRoute> routes() {
         AdminRole role = AdminRole.ADMINISTRATOR;
         return List.of(
-                HttpRoute.get("/api/shards/moves", role, "The virtual hosts that are moving or whose move failed", this::list),
-                HttpRoute.post(MOVE, role, "Previews or starts the move of a virtual host", "`to`, " + OPTIONS, this::move),
+                HttpRoute.get("/api/shards/moves", role, "The virtual hosts that are moving or whose move failed",
+                        this::list),
+                HttpRoute.post(MOVE, role, "Previews or starts the move of a virtual host", "`to`, " + OPTIONS,
+                        this::move),
                 HttpRoute.get(MOVE, role, "The progress or outcome of the latest move",
                         call -> ApiResponse.of(status(call, virtualHost(call)))),
                 HttpRoute.delete(MOVE, role, "Cancels a move that is not committed", this::cancelMove),
-                HttpRoute.post(DRAIN, role, "Previews or starts the move of all virtual hosts of a shard", OPTIONS, this::drain),
+                HttpRoute.post(DRAIN, role, "Previews or starts the move of all virtual hosts of a shard", OPTIONS,
+                        this::drain),
                 HttpRoute.get(DRAIN, role, "What a draining shard still holds, and why", this::drainStatus),
                 HttpRoute.delete(DRAIN, role, "Ends the drain of a shard", this::cancelDrain));
     }

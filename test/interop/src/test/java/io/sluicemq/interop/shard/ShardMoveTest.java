@@ -83,7 +83,8 @@ class ShardMoveTest {
         return channel;
     }
 
-    private static void publish(Channel channel, String queue, AMQP.BasicProperties properties, String... bodies) throws Exception {
+    private static void publish(Channel channel, String queue, AMQP.BasicProperties properties, String... bodies)
+            throws Exception {
         for (String body : bodies) {
             channel.basicPublish("", queue, properties, body.getBytes(UTF_8));
         }
@@ -138,14 +139,16 @@ class ShardMoveTest {
     }
 
     private Session jms() throws Exception {
-        Connection connection = shards.closing(new JmsConnectionFactory(shards.url("a")).createConnection("guest", "guest"));
+        Connection connection =
+                shards.closing(new JmsConnectionFactory(shards.url("a")).createConnection("guest", "guest"));
         connection.setClientID("app");
         connection.start();
         return connection.createSession();
     }
 
     private XAConnection openWire() throws Exception {
-        return new ActiveMQXAConnectionFactory("tcp://127.0.0.1:" + shards.port("a")).createXAConnection("guest", "guest");
+        return new ActiveMQXAConnectionFactory("tcp://127.0.0.1:" + shards.port("a")).createXAConnection("guest",
+                "guest");
     }
 
     @Test
@@ -186,7 +189,8 @@ class ShardMoveTest {
     }
 
     private MqttClient mqtt(String id, boolean resumes, Collection<String> received) throws Exception {
-        MqttClient client = shards.closing(new MqttClient("tcp://127.0.0.1:" + shards.port("a"), id, new MemoryPersistence()));
+        MqttClient client =
+                shards.closing(new MqttClient("tcp://127.0.0.1:" + shards.port("a"), id, new MemoryPersistence()));
         client.setCallback(new MqttCallback() {
             @Override
             public void messageArrived(String topic, MqttMessage message) {
@@ -227,7 +231,8 @@ class ShardMoveTest {
 
         MqttClient resumed = mqtt("reader", true, received);
         resumed.subscribe("state", 1);
-        eventually(() -> assertThat(received).containsExactlyInAnyOrder("closed", "data/t=21", "data/will=sensor", "state=on"));
+        eventually(() -> assertThat(received).containsExactlyInAnyOrder("closed", "data/t=21", "data/will=sensor",
+                "state=on"));
         resumed.disconnect();
     }
 
@@ -240,7 +245,8 @@ class ShardMoveTest {
                 + "bridges: [{name: out, urls: ['amqp://127.0.0.1:" + proxy.port() + "'], user: guest, password: guest,"
                 + " remote-virtual-host: other, max-retry-interval: 200ms, queues: [q], forward: always}]\n";
         shards.reload("a");
-        eventually(() -> assertThat(shard("move / b --dry-run").err()).contains("lacks its bridges or federations out"));
+        eventually(
+                () -> assertThat(shard("move / b --dry-run").err()).contains("lacks its bridges or federations out"));
         shards.reload("b");
         Channel peer = shards.channel("b", "guest", "guest", "other");
         peer.queueDeclare("q", true, false, false, null);
@@ -282,7 +288,8 @@ class ShardMoveTest {
                 .statusCode()).isEqualTo(403);
         Map.of("move / b", "2 non-persistent messages", "drain a", "2 non-persistent messages",
                 "move / a", "already on shard a", "move / c", "shard c is unavailable", "move / d", "no shard 'd'",
-                "move absent b", "no vhost 'absent'", "move / --cancel", "is not moving").forEach((arguments, reason) -> {
+                "move absent b", "no vhost 'absent'", "move / --cancel", "is not moving")
+                .forEach((arguments, reason) -> {
                     Result refused = shard(arguments);
                     assertThat(refused.exitCode()).isNotZero();
                     assertThat(refused.err()).contains(reason);
@@ -300,8 +307,12 @@ class ShardMoveTest {
         shards.stop("b");
         shards.launch("b", shards.config("b") + "storage: {segment-size: 1MiB, max-size: 8MiB}\n");
         shards.awaitConnected();
-        String[] bodies = Collections.nCopies(160, "x".repeat(100_000)).toArray(String[]::new);
-        publish(declare("a", "q", Map.of()), "q", PERSISTENT, bodies);
+        String[] bodies = Collections.nCopies(82, "x".repeat(100_000)).toArray(String[]::new);
+        Channel channel = declare("a", "q", Map.of());
+        publish(channel, "q", PERSISTENT, "x".repeat(1 << 20));
+        publish(channel, "q", PERSISTENT, bodies);
+        assertThat(shard("drain a").err()).contains("shard b has space for");
+        channel.basicGet("q", true); // the rest passes the check, but does not fit into whole segments
 
         Result drain = shard("drain a");
 
@@ -317,20 +328,27 @@ class ShardMoveTest {
     @Test
     void shouldDrainAndRemoveTheCatalogShard() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
-        shards.yaml = ShardOperator.YAML;
-        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [a]}";
+        shards.yaml = ShardOperator.YAML.replace("[/, other]", "[/, other, wide]");
+        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [a]},"
+                + " {virtual-host: wide, partitioned: true}";
         shards.startAll();
         operator = new ShardOperator(shards, "c", "guest");
         publish(declare("a", "q", Map.of()), "q", PERSISTENT, "kept");
 
+        assertThat(operator.send("PUT", "/api/queues/wide/q", "{\"durable\":true}").statusCode()).isEqualTo(201);
+        publish(shards.channel("a", "guest", "guest", "wide"), "q", PERSISTENT, "partitioned");
+
+        assertThat(shard("move wide b").err()).contains("it is partitioned");
         assertThat(shard("drain a --dry-run").out()).containsPattern("a +/ +b +1 ").containsPattern("a +other +c +0 ");
         succeed("drain a");
 
         shards.awaitConnected();
         shards.stop("a");
         shards.members.remove("a");
+        shards.placements = "";
         shards.reload("b");
-        assertThat(operator.get("shards").findValues("vhosts")).hasToString("[[\"/\"], [\"other\"]]");
+        assertThat(operator.get("shards").findValues("vhosts")).hasToString("[[\"/\",\"wide\"], [\"other\",\"wide\"]]");
+        assertThat(operator.get("queues/wide/q").path("messages").asInt()).isOne();
         assertThat(takeAll(shards.channel("c"), "q")).containsExactly("kept");
     }
 
@@ -341,10 +359,12 @@ class ShardMoveTest {
         List<String> nodes = List.of("b", "b2", "b3");
         String addresses = nodes.stream()
                 .map(node -> "%s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}".formatted(
-                        node, shards.port(node + " raft"), shards.port(node + " transfer"), shards.port(node + " forward")))
+                        node, shards.port(node + " raft"), shards.port(node + " transfer"),
+                        shards.port(node + " forward")))
                 .collect(Collectors.joining(", "));
         for (String node : nodes) {
-            shards.launch(node, shards.config("b") + "cluster: {election-timeout: 3s, node: " + node + ", nodes: {" + addresses + "}}\n");
+            shards.launch(node, shards.config("b") + "cluster: {election-timeout: 3s, node: " + node + ", nodes: {"
+                    + addresses + "}}\n");
         }
         shards.broker("b").cluster().orElseThrow().init();
         shards.launch("a", shards.config("a"));
@@ -356,7 +376,8 @@ class ShardMoveTest {
         succeed("move / b");
         String next = shards.broker("b2").shards().isPresent() ? "b3" : "b2";
         shards.broker("b").cluster().orElseThrow().transfer(next);
-        eventually(() -> assertThat(shards.broker(next).shards().map(each -> each.unavailable("a") == null)).contains(true));
+        eventually(() -> assertThat(shards.broker(next).shards().map(each -> each.unavailable("a") == null))
+                .contains(true));
         eventually(() -> succeed("move / a --dry-run"));
         succeed("move / a");
 

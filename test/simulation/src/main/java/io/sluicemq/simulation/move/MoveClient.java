@@ -30,7 +30,8 @@ final class MoveClient implements SessionListener {
 
     final SimulatedBroker broker;
     /** Null until the queue is declared. */
-    @Nullable BrokerSession session;
+    @Nullable
+    BrokerSession session;
     boolean closed;
 
     private final Loop loop;

@@ -55,7 +55,8 @@ final class MoveSimulation {
         random = new SplittableRandom(seed);
         List<ShardList.Shard> members = Stream.of("a", "b", "c")
                 .map(name -> new ShardList.Shard(name, List.of(new BridgeUrl(false, name, 1)), false)).toList();
-        shards = members.stream().map(each -> new SimulatedShard(new ShardList(each.name(), "a", members), random)).toList();
+        shards = members.stream().map(each -> new SimulatedShard(new ShardList(each.name(), "a", members), random))
+                .toList();
         holder = shards.get(1);
         runUntil("the start", () -> isSettled() && confirmed.size() >= 8);
     }
@@ -66,7 +67,8 @@ final class MoveSimulation {
      * @param step the number of changes of a catalog, copy or disk that precede the fault
      * @return the phase of the move at the fault, or null if the move has fewer steps
      */
-    @Nullable String interruptMove(Fault fault, int step) {
+    @Nullable
+    String interruptMove(Fault fault, int step) {
         CompletableFuture<?> started = shards.getFirst().admin.startMove(VHOST, "c", false);
         runUntil("the intent", started::isDone);
         started.join();
@@ -88,7 +90,8 @@ final class MoveSimulation {
     }
 
     private String progress() {
-        return phase() + shards.stream().map(each -> each.replica.state().catalog().revision() + " " + each.disk.syncs()).toList();
+        return phase() + shards.stream()
+                .map(each -> each.replica.state().catalog().revision() + " " + each.disk.syncs()).toList();
     }
 
     /** Starts moves and drains and injects faults at random, also of the disks. */
@@ -178,8 +181,9 @@ final class MoveSimulation {
 
     /** Whether all shards are connected and agree on the holder, which has the only copy and serves it. */
     private boolean isSettled() {
-        return holder.replica.refusal(VHOST) == null && shards.stream().allMatch(each ->
-                each.replica.statuses().values().stream().filter(ShardStatus::confirmed).count() == shards.size()
+        return holder.replica.refusal(VHOST) == null && shards.stream()
+                .allMatch(each -> each.replica.statuses().values().stream().filter(ShardStatus::confirmed).count()
+                        == shards.size()
                         && each.replica.state().catalog().equals(holder.replica.state().catalog())
                         && each.state().equals(each.equals(holder) ? "ACTIVE" : "NONE"));
     }
@@ -198,7 +202,8 @@ final class MoveSimulation {
         for (SimulatedShard other : shards) {
             if (!other.equals(holder)) {
                 runUntil("the release of the records on " + other.name, () -> other.broker.retained() == 0);
-                runUntil("the release of the memory on " + other.name, () -> other.broker.counters().messageBytes() == 0);
+                runUntil("the release of the memory on " + other.name,
+                        () -> other.broker.counters().messageBytes() == 0);
             }
         }
         if (random.nextBoolean()) {
@@ -220,7 +225,9 @@ final class MoveSimulation {
 
     @Override
     public String toString() {
-        return shards.stream().map(each -> "\n  " + each.name + ": " + each.copies() + ", " + each.replica.state().catalog()
-                + ", " + each.broker).collect(Collectors.joining());
+        return shards.stream()
+                .map(each -> "\n  " + each.name + ": " + each.copies() + ", " + each.replica.state().catalog()
+                        + ", " + each.broker)
+                .collect(Collectors.joining());
     }
 }

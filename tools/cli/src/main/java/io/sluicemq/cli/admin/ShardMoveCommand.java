@@ -86,7 +86,8 @@ abstract class ShardMoveCommand extends BrokerCommand {
         output.print(preview, JsonColumn.table(moves, output.isWide(), PREVIEW));
         List<JsonNode> refused = moves.stream().filter(each -> each.hasNonNull("refusal")).toList();
         refused.forEach(each -> report(
-                FAILED, "Cannot move vhost '" + each.path("vhost").asString() + "': " + each.path("refusal").asString()));
+                FAILED,
+                "Cannot move vhost '" + each.path("vhost").asString() + "': " + each.path("refusal").asString()));
         if (dryRun || !refused.isEmpty()) {
             return refused.isEmpty() ? 0 : FAILED;
         }
@@ -161,7 +162,8 @@ abstract class ShardMoveCommand extends BrokerCommand {
         }
 
         @Override
-        @Nullable ObjectNode request() {
+        @Nullable
+        ObjectNode request() {
             return target == null ? null : JsonYamlCodec.object().put("to", target);
         }
 
@@ -174,7 +176,8 @@ abstract class ShardMoveCommand extends BrokerCommand {
                 case "moving" -> new Progress(status.path("total_bytes").asLong() == 0
                         ? reason
                         : reason + ", " + CellFormat.bytes("copied_bytes").apply(status) + " of "
-                                + CellFormat.bytes("total_bytes").apply(status), null);
+                                + CellFormat.bytes("total_bytes").apply(status),
+                        null);
                 case "failed" -> new Progress(location + " The move failed: " + reason, FAILED);
                 default -> new Progress(location, target == null || target.equals(shard) ? 0 : FAILED);
             };
@@ -210,10 +213,12 @@ abstract class ShardMoveCommand extends BrokerCommand {
 
         @Override
         Progress progress(JsonNode status) {
-            String remaining = status.path("remaining").valueStream().map(JsonNode::asString).collect(Collectors.joining("; "));
+            String remaining =
+                    status.path("remaining").valueStream().map(JsonNode::asString).collect(Collectors.joining("; "));
             return switch (status.path("state").asString()) {
-                case "drained" -> new Progress("Shard " + shard + " is drained. Remove it from shards.members, reload the"
-                        + " catalog shard, and then stop it.", 0);
+                case "drained" ->
+                    new Progress("Shard " + shard + " is drained. Remove it from the shards section, reload"
+                            + " the catalog shard, and then stop it.", 0);
                 case "blocked" -> new Progress("The drain of shard " + shard + " is blocked: " + remaining, FAILED);
                 default -> new Progress(remaining, null);
             };

@@ -1,0 +1,76 @@
+package io.sluicemq.simulation.move;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.simulation.SimulatedBroker;
+import io.sluicemq.simulation.SimulatedMessageFormat;
+import io.sluicemq.simulation.SimulationProfile;
+import io.sluicemq.store.sim.SimulatedDisk;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class FrozenVirtualHostTest {
+
+    private final RandomGenerator random = new SplittableRandom(1);
+    private final SimulationProfile profile = SimulationProfile.of(random);
+    private final SimulatedDisk disk = new SimulatedDisk();
+    private SimulatedBroker broker;
+
+    private VirtualHostStore start(long nowNanos) throws IOException {
+        broker = new SimulatedBroker(disk, profile, config -> config, loop -> loop, nowNanos, random);
+        return broker.engine.virtualHostStore(Runnable::run);
+    }
+
+    private <T> T await(CompletableFuture<T> step) {
+        broker.drive();
+        return step.resultNow();
+    }
+
+    private void fill(BrokerSession session, String queue, String argument) {
+        Message message = new Message(SimulatedMessageFormat.FORMAT, "", queue, List.of(),
+                SimulatedMessageFormat.header(1, -1), SimulatedMessageFormat.body(1, 8), true, 0, Message.NO_TTL, null);
+        session.loop().execute(() -> session.topology().declareQueue(
+                new TopologyOperations.QueueSpec(queue, true, false, false, Map.of(argument, 1000)),
+                Callback.of(_ -> session.producers().publish(message, null, null), error -> {
+                    throw new AssertionError(error);
+                })));
+        broker.drive();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldExpireNothingUntilItIsActivated(boolean restart) throws IOException {
+        VirtualHostStore hosts = start(0);
+        MoveClient client = new MoveClient(broker, random);
+        broker.drive();
+        fill(client.session, "messages", "x-message-ttl");
+        fill(client.session, "queue", "x-expires");
+
+        await(hosts.freeze("/", 2));
+        if (restart) {
+            disk.crash(random, SimulatedDisk.Loss.values()[0]);
+            hosts = start(broker.loops.nanoTime());
+        }
+        MoveClient refused = new MoveClient(broker, random);
+        broker.driveUntil(() -> false, TimeUnit.SECONDS.toNanos(5));
+
+        assertThat(List.of(client, refused)).allMatch(each -> each.closed);
+        assertThat(await(hosts.measure("/")).messages()).isEqualTo(2);
+        await(hosts.activate("/", 1));
+        assertThat(await(hosts.measure("/")).messages()).as("the queue's period starts again").isOne();
+        broker.driveUntil(() -> false, TimeUnit.SECONDS.toNanos(2));
+        assertThat(await(hosts.measure("/")).messages()).isZero();
+    }
+}

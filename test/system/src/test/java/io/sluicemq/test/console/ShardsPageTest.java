@@ -1,0 +1,90 @@
+package io.sluicemq.test.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.openqa.selenium.Keys;
+
+/** An operator moves a virtual host and drains a shard in a browser. */
+@Tag("full")
+class ShardsPageTest {
+
+    private final ConsoleDriver browser = new ConsoleDriver();
+
+    @TempDir
+    Path directory;
+
+    @AfterEach
+    void stop() {
+        browser.close();
+    }
+
+    private SluiceMQ start(String name, int port, String members) throws IOException {
+        Path file = Files.writeString(directory.resolve(name + ".yaml"), """
+                http: {enabled: true, port: 0}
+                storage: {segment-size: 1MiB}
+                shards: {name: %s, secret: the secret of the shards, members: [%s]}
+                """.formatted(name, members));
+        return SluiceMQ.builder().config(file).port(port).ioThreads(1).data(directory.resolve(name)).start();
+    }
+
+    private static void until(Callable<Boolean> condition) {
+        await().atMost(Duration.ofMinutes(1)).until(condition);
+    }
+
+    private void use(String element, String action) {
+        until(() -> browser.eval("[" + element + "].filter(Boolean).map(each => each." + action + ").length > 0")
+                .asBoolean());
+    }
+
+    private void click(String text) {
+        use("[...document.querySelectorAll('button')].find(each => each.textContent === '" + text + "')", "click()");
+    }
+
+    private void previewAndStart(String button, String field, String preview) {
+        click(button);
+        use("document.querySelector('dialog [name=" + field + "]')", "value = 'b'");
+        click("Preview");
+        until(() -> browser.text().contains(preview));
+        click("Start");
+    }
+
+    @Test
+    void shouldMoveAndDrainAfterAPreview() throws Exception {
+        int[] ports;
+        try (var first = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                var second = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            ports = new int[] {first.getLocalPort(), second.getLocalPort()};
+        }
+        String members = "{name: a, urls: ['amqp://127.0.0.1:%d']}, {name: b, urls: ['amqp://127.0.0.1:%d']}"
+                .formatted(ports[0], ports[1]);
+        try (SluiceMQ b = start("b", ports[1], members); SluiceMQ a = start("a", ports[0], members)) {
+            until(() -> a.shardAdmin().orElseThrow().view().refusal("/") == null);
+            browser.open(a.httpUri().orElseThrow() + "#/shards");
+            use("document.querySelector('[name=name]')", "focus()");
+            browser.type("guest" + Keys.TAB + "guest" + Keys.ENTER);
+
+            previewAndStart("Move virtual host…", "to", "/ moves to shard b with 0 messages");
+            until(() -> b.shardAdmin().orElseThrow().view().refusal("/") == null);
+            previewAndStart("Drain shard…", "shard", "/ moves to shard a");
+            until(() -> browser.text().contains("drained"));
+            use("document.querySelector('[aria-label^=\"Stop the drain\"]')", "click()");
+            click("Stop");
+
+            until(() -> !browser.text().contains("drained"));
+            assertThat(browser.drainErrors()).isEmpty();
+        }
+    }
+}
