@@ -57,6 +57,9 @@ final class ConservationModel {
     final Set<DivertRule> diverts = new LinkedHashSet<>();
 
     private final Map<Long, Map<String, Copy>> messages = new TreeMap<>();
+    
+    /** Reported at the end of the round, so that a wrong delivery does not hide a lost message. */
+    private final List<String> wrongDeliveries = new ArrayList<>();
     private long lastId;
 
     /** A restart may undo the settlement of the messages up to this one. */
@@ -98,14 +101,14 @@ final class ConservationModel {
     Copy onDelivered(String consumer, String address, String body) {
         long id = idOf(body);
         boolean mayRepeat = id <= lastIdBeforeRestart;
-        if (mayRepeat && !messages.containsKey(id)) {
-            return new Copy("message " + id, consumer, address, true, State.HELD);
-        }
         Copy copy = messages.getOrDefault(id, Map.of()).get(consumer);
         if (copy == null) {
-            throw new AssertionError("unexpected: message " + id + " reached " + consumer);
+            if (!mayRepeat || messages.containsKey(id)) {
+                wrongDeliveries.add("unexpected: message " + id + " reached " + consumer);
+            }
+            return new Copy("message " + id, consumer, address, true, State.HELD);
         } else if (!copy.address.equals(address)) {
-            throw new AssertionError("misaddressed: " + copy + " arrived as " + address + ", not " + copy.address);
+            wrongDeliveries.add("misaddressed: " + copy + " arrived as " + address + ", not " + copy.address);
         }
         boolean allowed = switch (copy.state) {
             case QUEUED, DEAD_LETTERED -> true;
@@ -113,7 +116,7 @@ final class ConservationModel {
             case FILTERED, TOO_LARGE -> false;
         };
         if (!allowed) {
-            throw new AssertionError("unexpected: " + copy + " was delivered");
+            wrongDeliveries.add("unexpected: " + copy + " was delivered");
         }
         copy.state = State.HELD;
         return copy;
@@ -142,6 +145,7 @@ final class ConservationModel {
         }));
         unexplained.stream().filter(each -> idOf(each.body()) > lastIdBeforeRestart)
                 .forEach(each -> found.add("unexpected: dead letter " + idOf(each.body()) + " of " + each.queue()));
+        found.addAll(wrongDeliveries);
         return found;
     }
 
