@@ -77,7 +77,8 @@ class StompDialectTest extends StompTestBase {
     @CsvSource({"false, false, DLQ", "false, true, DLQ", "true, false, ActiveMQ.DLQ", "true, true, ActiveMQ.DLQ"})
     void shouldDeadLetterAPlainNackWithoutAnySettings(boolean declared, String persistent, String target)
             throws Exception {
-        String queue = declared ? lab.queue() : "nacked." + persistent;
+        String queue = declared ? lab.queue() : lab.deleteAfterTest(lab.name("nacked"));
+        lab.deleteAfterTest(target);
         StompClient client = connect();
         client.subscribe("work", "/queue/" + queue, "ack", "client-individual");
         client.call("SEND", "destination", "/queue/" + queue, "persistent", persistent);

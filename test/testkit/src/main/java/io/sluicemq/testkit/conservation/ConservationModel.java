@@ -57,7 +57,7 @@ final class ConservationModel {
     final Set<DivertRule> diverts = new LinkedHashSet<>();
 
     private final Map<Long, Map<String, Copy>> messages = new TreeMap<>();
-    
+
     /** Reported at the end of the round, so that a wrong delivery does not hide a lost message. */
     private final List<String> wrongDeliveries = new ArrayList<>();
     private long lastId;
