@@ -1,11 +1,11 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
-import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardUnavailableException;

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
 import io.sluicemq.broker.config.BrokerConfig;

@@ -4,8 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;

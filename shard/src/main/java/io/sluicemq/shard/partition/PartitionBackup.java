@@ -2,7 +2,7 @@ package io.sluicemq.shard.partition;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import io.sluicemq.api.shard.PartitionStore;
+import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.shard.catalog.Catalog;

@@ -2,10 +2,10 @@ package io.sluicemq.shard.partition;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.placement.VirtualHostStore;
-import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;

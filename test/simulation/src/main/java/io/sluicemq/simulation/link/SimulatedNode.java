@@ -1,11 +1,11 @@
 package io.sluicemq.simulation.link;
 
+import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
-import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;

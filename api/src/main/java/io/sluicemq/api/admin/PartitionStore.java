@@ -1,6 +1,5 @@
-package io.sluicemq.api.shard;
+package io.sluicemq.api.admin;
 
-import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
