@@ -1,19 +1,31 @@
 package io.sluicemq.interop.contract;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.interop.shard.ShardedBrokers;
+import io.sluicemq.security.HashedPassword;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.AddressOptionsYaml;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 
-/** The embedded broker that the contract tests share, with a channel for declaring and deleting queues. */
+/**
+ * The embedded broker that the contract tests share, with a channel for declaring and deleting queues. With the system
+ * property {@code contract.shards}, it is one of three shards, and each connection enters through a random one.
+ */
 final class ContractBroker implements AutoCloseable {
 
     static final String USER = "app";
     static final String RESTRICTED_USER = "restricted";
     static final String PASSWORD = "secret";
+
+    /** The first one holds the virtual host. */
+    private static final String[] SHARDS = {"a", "b", "c"};
 
     private static final String CONFIGURATION = """
             storage: {segment-size: 4MiB}
@@ -26,23 +38,40 @@ final class ContractBroker implements AutoCloseable {
               - {name: restricted, password: secret, groups: [limited]}
             """;
 
+    /** Shards change their settings by a reload, which would hash plain passwords every time. */
+    private static final String SHARD_CONFIGURATION = CONFIGURATION.replace("password: secret",
+            "hashing-algorithm: scram, password-hash: '"
+                    + HashedPassword.ofConfigured(PASSWORD).exported().split(":", 2)[1] + "'");
+
     private final Path directory;
     private SluiceMQ server;
     private Channel admin;
 
+    /** Null for a single broker. */
+    private ShardedBrokers shards;
+
     ContractBroker() {
+        this(false);
+    }
+
+    ContractBroker(boolean sharded) {
         try {
             directory = Files.createTempDirectory("sluicemq-contract-");
+            if (sharded || Boolean.getBoolean("contract.shards")) {
+                shards = ShardedBrokers.start(directory, SHARD_CONFIGURATION, SHARDS);
+            }
             start();
-        } catch (IOException | TimeoutException e) {
+        } catch (Exception e) {
             throw new IllegalStateException("The broker did not start", e);
         }
     }
 
     private void start() throws IOException, TimeoutException {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
-        server = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
-        admin = RabbitMqContractDriver.open(server.amqpPort(), USER, PASSWORD).createChannel();
+        server = shards != null
+                ? shards.broker(SHARDS[0])
+                : SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        admin = RabbitMqContractDriver.open(port(), USER, PASSWORD).createChannel();
     }
 
     private void stop() {
@@ -52,7 +81,31 @@ final class ContractBroker implements AutoCloseable {
 
     void restart() throws IOException, TimeoutException {
         stop();
+        if (shards != null) {
+            shards.restart(SHARDS[0]);
+        }
         start();
+    }
+
+    /** Returns the port for one new connection. */
+    int port() {
+        return shards == null
+                ? server.amqpPort()
+                : shards.port(SHARDS[ThreadLocalRandom.current().nextInt(SHARDS.length)]);
+    }
+
+    void addressSettings(List<AddressOptions> rules) {
+        String yaml = SHARD_CONFIGURATION + (rules.isEmpty() ? "" : AddressOptionsYaml.of(rules));
+        if (shards == null) {
+            server.addressSettings(rules);
+        } else if (!yaml.equals(shards.yaml)) {
+            shards.yaml = yaml;
+            try {
+                shards.reload(SHARDS[0]);
+            } catch (Exception e) {
+                throw new IllegalStateException("The reload failed", e);
+            }
+        }
     }
 
     SluiceMQ server() {
@@ -66,6 +119,13 @@ final class ContractBroker implements AutoCloseable {
     @Override
     public void close() throws IOException {
         stop();
+        try {
+            if (shards != null) {
+                shards.close();
+            }
+        } catch (Exception e) {
+            throw new IOException(e);
+        }
         FileTrees.delete(directory);
     }
 }

@@ -98,7 +98,7 @@ final class ContractExtension implements TestTemplateInvocationContextProvider {
                 return arguments.get(parameter.getIndex());
             }
             ContractBroker broker =
-                    store(context).computeIfAbsent(ContractBroker.class, _ -> new ContractBroker(),
+                    store(context).computeIfAbsent(ContractBroker.class, _ -> new ContractBroker(isSharded(context)),
                             ContractBroker.class);
             return new ContractFixture(broker, (ContractClient) arguments.getFirst());
         }
@@ -121,7 +121,18 @@ final class ContractExtension implements TestTemplateInvocationContextProvider {
             }
         }
 
+        private static boolean isSharded(ExtensionContext context) {
+            return context.getEnclosingTestClasses().contains(ShardedContractTest.class);
+        }
+
         private static ExtensionContext.Store store(ExtensionContext context) {
+            if (isSharded(context)) { // the shards stop with the enclosing class
+                ExtensionContext outer = context;
+                while (outer.getRequiredTestClass() != ShardedContractTest.class) {
+                    outer = outer.getParent().orElseThrow();
+                }
+                return outer.getStore(ExtensionContext.Namespace.create(ShardedContractTest.class));
+            }
             return context.getRoot().getStore(ExtensionContext.Namespace.GLOBAL);
         }
     }

@@ -67,7 +67,7 @@ final class ContractFixture {
 
     private ContractConnection open(ContractClient library, String user, String password, String id, boolean confirmed)
             throws Exception {
-        return open(library, new ContractDriver.Settings(broker.server().amqpPort(), user, password, id, confirmed));
+        return open(library, new ContractDriver.Settings(broker.port(), user, password, id, confirmed));
     }
 
     private ContractConnection open(ContractClient library, ContractDriver.Settings settings) throws Exception {
@@ -77,12 +77,12 @@ final class ContractFixture {
     }
 
     int port() {
-        return broker.server().amqpPort();
+        return broker.port();
     }
 
     /** The caller closes the proxy. */
     TcpProxy proxy() throws IOException {
-        return TcpProxy.to(broker.server().amqpPort());
+        return TcpProxy.to(broker.port());
     }
 
     /** Opens a connection that the test is going to cut. */
@@ -104,7 +104,7 @@ final class ContractFixture {
     /** The caller closes the connection. */
     XaWorker xa() throws Exception {
         return XaClient.valueOf(client.name())
-                .connect(broker.server().amqpPort(), ContractBroker.USER, ContractBroker.PASSWORD);
+                .connect(broker.port(), ContractBroker.USER, ContractBroker.PASSWORD);
     }
 
     JmsContractSession jmsSession() throws Exception {
@@ -158,7 +158,7 @@ final class ContractFixture {
 
     /** Replaces the address settings until the test ends. */
     void configure(AddressOptions options) {
-        broker.server().addressSettings(List.of(options));
+        broker.addressSettings(List.of(options));
     }
 
     BrokerCounters counters() {
@@ -228,7 +228,7 @@ final class ContractFixture {
 
     /** Removes what the test created and asserts that the broker leaked nothing. */
     void cleanUp() throws Exception {
-        broker.server().addressSettings(List.of());
+        broker.addressSettings(List.of());
         closeConnections();
         if (subscribed) {
             connectSubscriber().session().unsubscribe(SUBSCRIPTION);

@@ -33,7 +33,7 @@ class OpenWireUserIsolationTest {
         BROKER.admin().queueDeclare("writable.q", true, false, false, null);
         for (String user : List.of(ContractBroker.RESTRICTED_USER, ContractBroker.USER)) {
             ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory(
-                    "failover:(tcp://127.0.0.1:" + BROKER.server().amqpPort() + ")") {
+                    "failover:(tcp://127.0.0.1:" + BROKER.port() + ")") {
                 @Override
                 protected synchronized IdGenerator getConnectionIdGenerator() {
                     return new IdGenerator() {
@@ -56,7 +56,7 @@ class OpenWireUserIsolationTest {
     @Test
     void shouldAnnounceADeletionOnlyToClientsThatKnowTheName() throws Exception {
         ActiveMQConnectionFactory factory =
-                new ActiveMQConnectionFactory("tcp://127.0.0.1:" + BROKER.server().amqpPort());
+                new ActiveMQConnectionFactory("tcp://127.0.0.1:" + BROKER.port());
         try (Connection owner = factory.createConnection(ContractBroker.USER, ContractBroker.PASSWORD);
                 ActiveMQConnection other = (ActiveMQConnection) factory.createConnection(ContractBroker.RESTRICTED_USER,
                         ContractBroker.PASSWORD)) {
@@ -84,7 +84,7 @@ class OpenWireUserIsolationTest {
     @ValueSource(booleans = {false, true})
     void shouldNotLetAnotherUserGuessATemporaryDestination(boolean topic) throws Exception {
         ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory(
-                "tcp://127.0.0.1:" + BROKER.server().amqpPort() + "?jms.watchTopicAdvisories=false");
+                "tcp://127.0.0.1:" + BROKER.port() + "?jms.watchTopicAdvisories=false");
         try (Connection owner = factory.createConnection(ContractBroker.USER, ContractBroker.PASSWORD);
                 Connection other = factory.createConnection(ContractBroker.RESTRICTED_USER, ContractBroker.PASSWORD)) {
             owner.start();

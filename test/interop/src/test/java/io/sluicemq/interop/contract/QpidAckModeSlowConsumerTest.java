@@ -132,10 +132,10 @@ class QpidAckModeSlowConsumerTest {
     }
 
     private static Connection connect(String version, int mode, int prefetch) throws Exception {
-        BROKER.server().addressSettings(List.of());
+        BROKER.addressSettings(List.of());
         return QpidClient.openUrl(
                 "amqp://" + ContractBroker.USER + ":" + ContractBroker.PASSWORD + "@" + version + mode
-                        + "/?maxprefetch='" + prefetch + "'&brokerlist='tcp://127.0.0.1:" + BROKER.server().amqpPort()
+                        + "/?maxprefetch='" + prefetch + "'&brokerlist='tcp://127.0.0.1:" + BROKER.port()
                         + "?sasl_mechs='PLAIN''",
                 version);
     }
@@ -148,7 +148,7 @@ class QpidAckModeSlowConsumerTest {
     }
 
     private static void expectDisconnection(BlockingQueue<JMSException> problems) throws Exception {
-        BROKER.server().addressSettings(List.of(AddressOptions.match("#")
+        BROKER.addressSettings(List.of(AddressOptions.match("#")
                 .slowConsumer(SlowConsumerOptions.policy(SlowConsumerPolicy.DELETE)
                         .messageCount(5)
                         .checkPeriod(Duration.ofMillis(100)))));

@@ -3,6 +3,7 @@ package io.sluicemq.interop.stomp;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.interop.shard.ShardedBrokers;
 import io.sluicemq.server.SluiceMQ;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -121,11 +122,25 @@ class WebSocketTest extends StompTestBase {
 
     @Test
     void shouldSendEachFrameAsOneTextOrBinaryMessage() throws Exception {
-        String queue = lab.queue();
+        assertOneMessagePerFrame(lab.broker().port(), lab.queue());
+    }
+
+    @Test
+    void shouldKeepTheFramesOfAnotherShardApart(@TempDir Path directory) throws Exception {
+        ShardedBrokers shards = ShardedBrokers.start(directory, "", "a", "b");
+        try {
+            assertOneMessagePerFrame(shards.port("b"), "relayed");
+            assertThat(shards.broker("a").counters().queues()).isOne();
+        } finally {
+            shards.close();
+        }
+    }
+
+    private static void assertOneMessagePerFrame(int port, String queue) throws Exception {
         BlockingQueue<String> messages = new LinkedBlockingQueue<>();
         try (HttpClient http = HttpClient.newHttpClient()) {
             WebSocket socket = http.newWebSocketBuilder()
-                    .buildAsync(URI.create("ws://127.0.0.1:" + lab.broker().port()), new Collector(messages)).get();
+                    .buildAsync(URI.create("ws://127.0.0.1:" + port), new Collector(messages)).get();
             try {
                 String send = "SEND\ndestination:/queue/" + queue + "\n\n%s\0";
                 String large = "\0".repeat(1 << 20);
