@@ -92,6 +92,7 @@ public final class AdmissionController {
         blockedBytes += deltaBytes;
         if (input != null) {
             input.adjust(deltaBytes);
+            memory.adjustParked(deltaBytes);
         }
     }
 

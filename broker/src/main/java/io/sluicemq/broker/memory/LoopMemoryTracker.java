@@ -37,6 +37,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private boolean low;
     private boolean adjustScheduled;
     private long deferredBytes;
+    private long parkedBytes;
     private long unreportedBytes;
     private long unreportedLargeBytes;
 
@@ -48,7 +49,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         this.queues = queues;
         this.counters = counters;
         this.alarms = alarms;
-        this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues);
+        this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues, this::report);
         this.unackedPool = budget.unackedEntries().addLoop(loop, counters);
         this.pageOuts = new PageOutScheduler(loop);
         this.input = new InputBudget(loop, budget, counters);
@@ -156,12 +157,32 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         unreportedLargeBytes += largeDeltaBytes;
         if (Math.abs(unreportedBytes) >= REPORT_THRESHOLD_BYTES
                 || Math.abs(unreportedLargeBytes) >= REPORT_THRESHOLD_BYTES) {
+            report();
+        }
+    }
+
+    private void report() {
+        if (unreportedBytes != 0 || unreportedLargeBytes != 0) {
             long bytes = unreportedBytes;
             long largeBytes = unreportedLargeBytes;
             unreportedBytes = 0;
             unreportedLargeBytes = 0;
             budget.changed(loop, bytes, largeBytes);
         }
+    }
+
+    /** Records a change in the memory of parked publishes, which the caller also charges. */
+    public void adjustParked(long deltaBytes) {
+        boolean before = isMostlyParked();
+        parkedBytes += deltaBytes;
+        if (!before && isMostlyParked() && alarms.isActive()) {
+            loop.execute(alarms::refreshSessions);
+        }
+    }
+
+    /** Whether parked publishes use more than half of this loop's part of the budget. */
+    public boolean isMostlyParked() {
+        return parkedBytes > budget.perLoop(budget.budgetBytes() / 2);
     }
 
     /** Whether broker-wide usage exceeds half the budget. */

@@ -43,6 +43,7 @@ public final class MemoryHolderTracker {
     private final Loop loop;
     private final Collection<Queue> queues;
     private final Runnable pageOut;
+    private final Runnable reportUsage;
     /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
     private final Map<Queue, Long> deadLetteredBytes = new IdentityHashMap<>();
 
@@ -55,7 +56,8 @@ public final class MemoryHolderTracker {
     private final OneShotTimer scanTimer;
     private boolean refreshScheduled;
 
-    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut) {
+    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut, Runnable reportUsage) {
+        this.reportUsage = reportUsage;
         this.pageOut = pageOut;
         this.budget = budget;
         this.loop = loop;
@@ -157,6 +159,7 @@ public final class MemoryHolderTracker {
         }
         scannedShareBytes = share;
         stepsChanged = false;
+        reportUsage.run(); // with blocked producers, no further change may follow a small release that ends the alarm
     }
 
     /**

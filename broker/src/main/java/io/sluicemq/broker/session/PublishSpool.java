@@ -230,6 +230,7 @@ final class PublishSpool {
 
     void adjustMemory(long deltaBytes) {
         session.input().adjust(deltaBytes);
+        context.memory.adjustParked(deltaBytes);
         context.memory.adjust(deltaBytes);
     }
 

@@ -132,6 +132,9 @@ final class SessionAlarmState {
                 || listener.requestsTimeOut()) {
             return null;
         }
+        if (context.memory.isMostlyParked() && !alarms.hasDiskAlarm() && !target.exceedsMemoryShare()) {
+            return null; // parked publishes would wait for their own memory, which only a queue can page out
+        }
         track(target, persistent);
         return new BlockedReason("", spec.virtualHost(), reason,
                 target.prefersPause() ? UncooperativeProducerAction.PAUSE : UncooperativeProducerAction.REJECT);

@@ -296,6 +296,23 @@ class AlarmIsolationTest {
     }
 
     @Test
+    void shouldAdmitParkedPublishesThatExhaustTheMemoryThemselves() {
+        fillDisk();
+        TestProducer channel = new TestProducer(bystander.loop);
+        for (int i = 0; i < 2 * BUDGET / 4_000; i++) {
+            bystander.does(() -> bystander.client.producers().publish(persistent("", "own", "x".repeat(4_000)), null, channel));
+        }
+        assertThat(channel.parkedBytes()).isGreaterThan(2L * BUDGET);
+
+        broker.disk.setCapacityBytes(Long.MAX_VALUE);
+        for (int i = 0; i < 15; i++) {
+            broker.advanceMillis(1_000);
+        }
+
+        assertThat(channel.parkedMessages()).isZero();
+    }
+
+    @Test
     void shouldBoundTransientMessagesThatAFullDiskCannotPageOut() {
         fillDisk();
         producer.declares("transient", Map.of());
