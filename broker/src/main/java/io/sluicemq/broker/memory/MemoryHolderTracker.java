@@ -56,7 +56,8 @@ public final class MemoryHolderTracker {
     private final OneShotTimer scanTimer;
     private boolean refreshScheduled;
 
-    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut, Runnable reportUsage) {
+    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut,
+            Runnable reportUsage) {
         this.reportUsage = reportUsage;
         this.pageOut = pageOut;
         this.budget = budget;

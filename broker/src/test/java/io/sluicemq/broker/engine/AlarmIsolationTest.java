@@ -300,7 +300,8 @@ class AlarmIsolationTest {
         fillDisk();
         TestProducer channel = new TestProducer(bystander.loop);
         for (int i = 0; i < 2 * BUDGET / 4_000; i++) {
-            bystander.does(() -> bystander.client.producers().publish(persistent("", "own", "x".repeat(4_000)), null, channel));
+            bystander.does(() -> bystander.client.producers().publish(persistent("", "own", "x".repeat(4_000)), null,
+                    channel));
         }
         assertThat(channel.parkedBytes()).isGreaterThan(2L * BUDGET);
 

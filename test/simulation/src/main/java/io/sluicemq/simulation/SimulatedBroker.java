@@ -225,6 +225,12 @@ public final class SimulatedBroker {
                 }
             }
             any |= counters().delayedMessages() > 0;
+            long parked = counters().parkedMessages();
+            if (!any && parked > 0) {
+                // A memory alarm releases the producers of an emptied queue at its next scan.
+                any = driveUntil(() -> counters().parkedMessages() < parked, MAX_DELAY_NANOS);
+                contents.waitedUntilNanos = loops.nanoTime();
+            }
             if (!any) {
                 break;
             }

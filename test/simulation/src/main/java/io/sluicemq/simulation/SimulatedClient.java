@@ -254,7 +254,6 @@ final class SimulatedClient implements SessionListener {
         return sent;
     }
 
-    /** @param channel null if the run has no limits, so that any producer will do */
     private void publish(SimulatedDestination target, SimulatedProducer channel) {
         if (low && random.nextInt(20) > 0 || client.producers().congested(() -> {}) || channels.isFull(channel)) {
             return;

@@ -43,11 +43,8 @@ final class SimulatedProducerSet {
         nameless = new SimulatedProducer(loop, "publisher", simulation.statistics, false);
     }
 
-    /** Chooses a producer; null if the run has no limits. */
+    /** Chooses a producer. An alarm can block it even in a run without limits. */
     SimulatedProducer any() {
-        if (!simulation.limits.isOn()) {
-            return null;
-        }
         // The first is busy, the last hardly ever used.
         int choice = random.nextInt(10);
         return choice == 0 ? nameless : named.get(choice < 7 ? 0 : choice < 9 ? 1 : 2);
@@ -60,7 +57,7 @@ final class SimulatedProducerSet {
 
     /** The ordering scope of the producer's messages. */
     String order(SimulatedProducer channel) {
-        return channel == null ? client : client + "/" + channel;
+        return client + "/" + channel;
     }
 
     boolean isNameless(SimulatedProducer channel) {
@@ -68,9 +65,6 @@ final class SimulatedProducerSet {
     }
 
     Producer producer(SimulatedProducer channel) {
-        if (channel == null) {
-            return random.nextBoolean() ? named.getFirst() : null;
-        }
         return channel == nameless ? null : channel;
     }
 
@@ -79,16 +73,16 @@ final class SimulatedProducerSet {
     }
 
     boolean isFull(SimulatedProducer channel) {
-        return channel != null && channel.parked().size() >= MAX_PARKED;
+        return channel.parked().size() >= MAX_PARKED;
     }
 
     /** The producer's most recent blocked request, or null. */
     CapacityRequest.Requester latest(SimulatedProducer channel) {
-        return channel == null ? null : latest(channel.description());
+        return latest(channel.description());
     }
 
     CapacityRequest.Requester latestCommit() {
-        return simulation.limits.isOn() ? latest(TRANSACTION) : null;
+        return latest(TRANSACTION);
     }
 
     private CapacityRequest.Requester latest(String producer) {
@@ -118,16 +112,12 @@ final class SimulatedProducerSet {
     }
 
     PendingCommand command(String description, SimulatedProducer channel, PublishedMessageModel sent) {
-        return channel == null
-                ? simulation.command(description)
-                : opened(simulation.command(description, () -> channel.parked().contains(sent)));
+        return opened(simulation.command(description, () -> channel.parked().contains(sent)));
     }
 
     PendingCommand command(String description, TransactionModel tx) {
         openCommits.add(tx);
-        return simulation.limits.isOn()
-                ? opened(simulation.command(description, () -> parkedCommits.containsKey(tx)))
-                : simulation.command(description);
+        return opened(simulation.command(description, () -> parkedCommits.containsKey(tx)));
     }
 
     private PendingCommand opened(PendingCommand command) {
@@ -137,9 +127,7 @@ final class SimulatedProducerSet {
 
     void onResponse(SimulatedProducer channel, PublishedMessageModel sent, PendingCommand command) {
         open.remove(command);
-        if (channel != null) {
-            channel.onResponse(sent);
-        }
+        channel.onResponse(sent);
     }
 
     void onResponse(TransactionModel tx, PendingCommand command) {
