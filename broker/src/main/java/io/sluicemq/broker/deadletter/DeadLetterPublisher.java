@@ -345,8 +345,8 @@ public final class DeadLetterPublisher {
             Message message = message();
             long position = BrokerJournal.NONE;
             int share = 0;
-            if (message.durable() && route.isJournaled()) {
-                position = context.journal().append(message, route.journaledIds());
+            if (message.durable() && route.isJournaled() && context.journal() != null) {
+                position = context.journal().append(message, route.journaledIds(), source.removal());
                 if (position == BrokerJournal.NONE) {
                     return false;
                 }

@@ -3,6 +3,8 @@ package io.sluicemq.broker.deadletter;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.Queue;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +20,12 @@ record SourceMessage(
         Queue queue, Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position,
         int share,
         @Nullable Completion completion, boolean charged) {
+
+    /** Returns what makes the record of its copy remove it from its queue atomically; null if it has no record. */
+    @Nullable
+    StreamSequence removal() {
+        return position == BrokerJournal.NONE ? null : new StreamSequence(queue.id(), queue.persistence().deadLetterPosition(position));
+    }
 
     SourceMessage uncharged() {
         return new SourceMessage(queue, message, reason, description, position, share, completion, false);

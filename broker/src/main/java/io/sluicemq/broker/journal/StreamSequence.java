@@ -1,6 +1,10 @@
 package io.sluicemq.broker.journal;
 
-/** The stream and number under which a message arrived from another broker; see {@link BridgeRecord.Mark}. */
+/**
+ * The source of a message, which its record stores so that a crash cannot repeat the transfer. It is a link's stream
+ * and sequence number ({@link BridgeRecord.Mark}), a session and its packet identifier, or the queue and position
+ * that a dead letter or a deferred message has left. Streams, sessions and queues share one range of IDs.
+ */
 public record StreamSequence(long streamId, long number) {
     static final int BYTES = 2 * Long.BYTES;
 }

@@ -93,6 +93,11 @@ public final class QueuePersistence {
         return queue.journaled.takeDeliveredUpTo();
     }
 
+    /** See {@link JournaledMessages#deadLetterPosition}. */
+    public long deadLetterPosition(long position) {
+        return queue.journaled.deadLetterPosition(position);
+    }
+
     /** See {@link JournaledMessages#completeDeadLetter}. */
     public long completeDeadLetter(long position) {
         return queue.journaled.completeDeadLetter(position);

@@ -177,6 +177,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         } else if (sequence != null) {
             marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
             valuesOf(sequence.streamId()).put(SessionRecord.received(sequence.number()), 0L);
+            updates.removed(sequence.streamId(), sequence.number());
         }
         int count = MessageRecord.queueCount(payload);
         int share = BrokerJournal.share(payload.remaining(), count);

@@ -10,8 +10,7 @@ import java.util.List;
 
 /**
  * A producer whose blocked publishes and commits are deferred receives its confirms although the queue is full. The
- * queue keeps its limit, and receives each message once and in order. A crash may duplicate a deferred message,
- * because it moves to its queue by at-least-once dead-lettering.
+ * queue keeps its limit, and receives each message once and in order, also across a crash.
  */
 final class DeferralWorkload extends FeatureWorkload {
 
@@ -68,10 +67,6 @@ final class DeferralWorkload extends FeatureWorkload {
     @Override
     HeldDelivery onDelivered(FeatureClient client, Delivery delivery) {
         TrackedMessage message = trackedMessage(delivery);
-        if (message.generation < simulation.generation()) {
-            message.taken = false;
-            message.forbidden = null;
-        }
         HeldDelivery next = super.onDelivered(client, delivery);
         if (message.deliveries == 1 && message.generation == simulation.generation()) {
             unless(message.id > deliveredId, "message %d overtook %s", deliveredId, message);
