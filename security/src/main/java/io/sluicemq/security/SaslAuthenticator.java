@@ -180,6 +180,14 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         throw new IllegalStateException("SASL mechanism " + mechanism + " is offered but not implemented");
     }
 
+    /** Returns the local or anonymous user with this {@link UserPrincipal#id} without a login, or null. */
+    public @Nullable UserPrincipal findUser(String id) {
+        if (users.get().find(id) instanceof User user) {
+            return user.principal();
+        }
+        return anonymousAllowed && id.equals(ANONYMOUS_USER.id()) ? ANONYMOUS_USER : null;
+    }
+
     /** Ignores the trace information in the response (RFC 4505 §2). */
     private AuthenticationResult anonymous(Peer peer) {
         String name = peer.policy().anonymousUser();

@@ -153,6 +153,10 @@ public final class User {
         if (!mayConnectFrom(peer)) {
             throw new AuthenticationException(name, "the user may only connect via loopback");
         }
+        return principal();
+    }
+
+    UserPrincipal principal() {
         return new UserPrincipal(name, false, accessRef, quotas);
     }
 

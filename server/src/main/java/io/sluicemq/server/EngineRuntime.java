@@ -2,7 +2,6 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
-import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardUnavailableException;
@@ -20,6 +19,7 @@ import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.protocol.artemis.CoreProvider;
+import io.sluicemq.security.SaslAuthenticator;
 import io.sluicemq.security.SaslClients;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ShardsConfig;
@@ -120,7 +120,7 @@ final class EngineRuntime {
             ServerConfig config,
             List<String> held,
             CoreClusterView cluster,
-            Authenticator authenticator,
+            SaslAuthenticator authenticator,
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
@@ -132,6 +132,7 @@ final class EngineRuntime {
                 .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
                 .withAddressSettings(config.addressSettings())
                 .withVirtualHostLimits(config.virtualHostLimits())
+                .withUsers(authenticator::findUser)
                 .withFilters(SelectorFilters::parse);
         engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
             if (state.kind() == JournalState.Kind.FAILED) {

@@ -10,7 +10,10 @@ public enum AddressScope {
     ANYCAST,
     /** The subscriptions of a topic that has the name of the exchange. */
     MULTICAST,
-    BOTH;
+    BOTH,
+
+    /** The queue of retained messages, where the message replaces its topic's value, or deletes it if it is empty. */
+    RETAINED;
 
     public static AddressScope of(boolean anycast, boolean multicast) {
         return anycast ? (multicast ? BOTH : ANYCAST) : (multicast ? MULTICAST : NONE);

@@ -22,6 +22,9 @@ public interface ResumableSession {
     /** The expiry of a session that is kept until its client or an operator ends it. */
     long NEVER = Long.MAX_VALUE;
 
+    /** Makes {@link #publishOnce} store no ID. */
+    int NO_ID = 0;
+
     /**
      * A binding key of {@code amq.topic}, in which {@code #} can only be the last word.
      *
@@ -56,7 +59,7 @@ public interface ResumableSession {
     }
 
     /** A message for {@code amq.topic} that the broker publishes after the delay, or when the session ends. */
-    record Will(Message message, boolean retained, long delayMillis) {}
+    record Will(Message message, long delayMillis) {}
 
     /** Returns whether the state is that of an earlier connection. */
     boolean isResumed();

@@ -1,7 +1,8 @@
 package io.sluicemq.api.session;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
@@ -18,21 +19,37 @@ public interface RetainedMessages {
      */
     record Batch(List<Message> messages, @Nullable String next) {}
 
-    /** Returns false if {@link #create} must precede {@link #put}. */
+    /**
+     * The messages that were retained when a subscription began. Each later change reaches the subscription's queue
+     * instead. The snapshot keeps the replaced messages that it has yet to read, so its holder must close it.
+     */
+    interface Snapshot {
+        /** Returns whether the subscription's queue may have messages that the snapshot {@link #follows}. */
+        boolean hasBacklog();
+
+        /** Returns whether a delivery of the subscription's queue is older than the snapshot. */
+        boolean follows(Delivery delivery);
+
+        /**
+         * Reads the next messages; there are none if the user may not subscribe. Fails with {@link
+         * BrokerError.LimitReached} if topology memory could not keep a replaced message.
+         */
+        void read(Callback<Batch> callback);
+
+        void close();
+    }
+
+    /** Returns false if {@link #create} must precede a publish with {@link AddressScope#RETAINED}. */
     boolean exists();
 
     void create(Callback<@Nullable Void> callback);
 
     /**
-     * Replaces the message of a topic with a persistent copy, or removes it if the body is empty. The completion gets
-     * a pending step, which fails if the user may not publish to the topic or if the topic is one too many.
-     */
-    void put(Message message, Completion completion);
-
-    /**
-     * Reads the next messages that a subscription matches. The batch is empty if the user may not subscribe.
+     * Opens the snapshot of a subscription. The caller binds the queue after the callback, and then reads.
      *
-     * @param from the lowest routing key to read; empty to start
+     * @param queue the subscription's queue, which need not exist yet
+     * @param from the lowest routing key to read; empty for all
+     * @param callback receives null unless the retained messages {@linkplain #exists exist}
      */
-    void find(String bindingKey, String from, Consumer<Batch> callback);
+    void openSnapshot(String queue, String bindingKey, String from, Consumer<@Nullable Snapshot> callback);
 }

@@ -41,6 +41,7 @@ public final class AdmissionController {
     /** The enqueues, beyond one per request, after which the admission of blocked requests yields the loop. */
     private static final int MAX_FAN_OUT = 2048;
 
+    private final RoutingView host;
     final Loop loop;
     final LoopCounters counters;
     final LoopMemoryTracker memory;
@@ -64,8 +65,9 @@ public final class AdmissionController {
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
-            Loop loop, LoopCounters counters, LoopMemoryTracker memory, Histogram blockedNanos,
+ RoutingView host, Loop loop, LoopCounters counters, LoopMemoryTracker memory, Histogram blockedNanos,
             ConnectionIdentity client, boolean internal) {
+        this.host = host;
         this.loop = loop;
         this.counters = counters;
         this.memory = memory;
@@ -192,6 +194,7 @@ public final class AdmissionController {
                 next.awaitAlarm(alarm);
                 continue;
             }
+            request.refreshTargets(host);
             QueueProxy[] targets = request.targets();
             fanOut += targets.length - 1;
             // The request stays at the head until admitted, so re-entrant submissions queue behind it.

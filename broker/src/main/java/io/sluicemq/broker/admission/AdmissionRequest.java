@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
@@ -13,6 +15,7 @@ import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -242,6 +245,12 @@ public abstract class AdmissionRequest {
             CapacityAccount account = targets[i].queue().account();
             if (account.isLimited()) {
                 CapacityAccount full = account.reserve(here, bytes(i), messages(i), pool, servedGates);
+                if (full != null && full == account.parent() && mayExceedVirtualHost(i)) {
+                    full = account.take(here, bytes(i), messages(i), pool, servedGates) ? null : account;
+                    if (full == null) {
+                        requireNonNull(account.parent()).overdraw(bytes(i), messages(i));
+                    }
+                }
                 if (full != null && !overdraw(account, full, bytes(i), messages(i))) {
                     release(here, pool);
                     return full;
@@ -250,6 +259,17 @@ public abstract class AdmissionRequest {
             }
         }
         return null;
+    }
+
+    boolean mayExceedVirtualHost(int target) {
+        return false;
+    }
+
+    /** Called before a request that has waited is tried. */
+    public void refreshTargets(RoutingView host) {}
+
+    final void addTargets(List<QueueProxy> added) {
+        targets = Stream.concat(Stream.of(targets), added.stream()).toArray(QueueProxy[]::new);
     }
 
     /** Returns null unless the request may exceed limits. */

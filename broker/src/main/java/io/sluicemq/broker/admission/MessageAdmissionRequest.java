@@ -3,13 +3,20 @@ package io.sluicemq.broker.admission;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.routing.MessageRouter;
+import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** An admission request for a single message. Owned by the submitting loop. */
@@ -20,12 +27,16 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     private final Message message;
     protected final @Nullable MulticastAccounts exchange;
 
+    /** Includes the targets that the drop policy has removed. */
+    private QueueProxy[] routed;
+
     /** @param exchange the accounts of the message's topics or exchanges, or null */
     protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets,
             @Nullable MulticastAccounts exchange) {
         super(targets, exchange == null ? exchanges(null) : exchange.all().toArray(CapacityAccount[]::new));
         this.counters = counters;
         this.message = message;
+        this.routed = targets;
         this.exchange = exchange;
     }
 
@@ -36,6 +47,30 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     @Override
     protected List<Message> routedMessages() {
         return List.of(message);
+    }
+
+    private @Nullable RetainedTopics retained() {
+        return routed.length > 0 && routedMessages().getFirst().scope() == AddressScope.RETAINED ? routed[0].queue().retained() : null;
+    }
+
+    @Override
+    final boolean mayExceedVirtualHost(int target) {
+        return retained() instanceof RetainedTopics topics
+                && topics.mayExceedLimit(routedMessages().getFirst().routingKey(), message, target > 0);
+    }
+
+    /** A session that has subscribed while a retained message waited has the previous value, and needs this one. */
+    @Override
+    public final void refreshTargets(RoutingView host) {
+        if (retained() != null) {
+            Set<QueueProxy> known = Set.of(routed);
+            Message probe = RouteProbe.of(AddressOperations.TOPIC_EXCHANGE, routedMessages().getFirst().routingKey());
+            List<QueueProxy> added = MessageRouter.trace(host.table(), host.rules(), probe, false).stream()
+                    .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
+                    .filter(each -> SessionQueues.isSubscription(each.queue().name()) && !known.contains(each)).toList();
+            routed = Stream.concat(Stream.of(routed), added.stream()).toArray(QueueProxy[]::new);
+            addTargets(added);
+        }
     }
 
     /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */

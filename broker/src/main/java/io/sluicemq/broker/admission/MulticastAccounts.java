@@ -2,8 +2,10 @@ package io.sluicemq.broker.admission;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -35,13 +37,15 @@ public record MulticastAccounts(@Nullable CapacityAccount own, Map<Queue, @Nulla
             return null;
         }
         CapacityAccount own = host.multicastAccount(message.exchange(), message.routingKey());
-        if (!host.rules().mayDivert(message)) {
+        // No consumer would release the capacity that a retained copy used in its topic.
+        QueueProxy retained = message.scope() == AddressScope.RETAINED ? host.table().queue(ServiceNames.RETAINED_QUEUE) : null;
+        if (!host.rules().mayDivert(message) && (retained == null || own == null)) {
             return of(own);
         }
         Map<Queue, @Nullable CapacityAccount> byQueue = new LinkedHashMap<>();
         for (RouteStep<QueueProxy> step : trace(host, message).reversed()) {
             CapacityAccount account = step.divert() == null ? own : host.multicastAccount(step.exchange(), step.key());
-            step.queues().forEach(target -> byQueue.put(target.queue(), account));
+            step.queues().forEach(target -> byQueue.put(target.queue(), target.equals(retained) ? null : account));
         }
         if (new HashSet<>(byQueue.values()).size() == 1) {
             return of(byQueue.values().iterator().next());

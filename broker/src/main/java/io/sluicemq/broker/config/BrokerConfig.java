@@ -1,5 +1,6 @@
 package io.sluicemq.broker.config;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -25,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param virtualHostLimits size limits by virtual host name; absent hosts are unlimited
  * @param filters parses selectors on any loop (see {@link io.sluicemq.broker.queue.options.QueueOptions#parse}); null if
  *     selectors are unsupported
+ * @param users finds a user by {@link UserPrincipal#id} without a login, or returns null; called on any loop
  */
 public record BrokerConfig(
         List<String> virtualHosts,
@@ -35,7 +37,8 @@ public record BrokerConfig(
         List<MessageFormat> formats,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
-        @Nullable Function<String, @Nullable MessageFilter> filters) {
+        @Nullable Function<String, @Nullable MessageFilter> filters,
+        Function<String, @Nullable UserPrincipal> users) {
 
     public BrokerConfig {
         virtualHosts = List.copyOf(virtualHosts);
@@ -46,38 +49,43 @@ public record BrokerConfig(
     /** Creates a configuration without formats, limits or selectors. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
         this(virtualHosts, memoryBudgetBytes, Long.MAX_VALUE, 0, names,
-                List.of(), AddressSettings.NONE, Map.of(), null);
+                List.of(), AddressSettings.NONE, Map.of(), null, _ -> null);
     }
 
     public BrokerConfig withMaxTransactionBytes(long bytes) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, bytes, transactionTimeoutMillis,
                 names, formats, addressSettings,
-                virtualHostLimits, filters);
+                virtualHostLimits, filters, users);
     }
 
     public BrokerConfig withTransactionTimeoutMillis(long millis) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, millis, names, formats,
-                addressSettings, virtualHostLimits, filters);
+                addressSettings, virtualHostLimits, filters, users);
     }
 
     public BrokerConfig withFormats(List<MessageFormat> all) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, all, addressSettings, virtualHostLimits, filters);
+                names, all, addressSettings, virtualHostLimits, filters, users);
     }
 
     public BrokerConfig withAddressSettings(AddressSettings settings) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, settings, virtualHostLimits, filters);
+                names, formats, settings, virtualHostLimits, filters, users);
     }
 
     public BrokerConfig withVirtualHostLimits(Map<String, AddressLimits> limits) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, addressSettings, limits, filters);
+                names, formats, addressSettings, limits, filters, users);
     }
 
     public BrokerConfig withFilters(Function<String, @Nullable MessageFilter> parser) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
-                names, formats, addressSettings, virtualHostLimits, parser);
+                names, formats, addressSettings, virtualHostLimits, parser, users);
+    }
+
+    public BrokerConfig withUsers(Function<String, @Nullable UserPrincipal> directory) {
+        return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
+                names, formats, addressSettings, virtualHostLimits, filters, directory);
     }
 
     /** Returns the named format, or null. */

@@ -82,7 +82,7 @@ public final class DeadLetterPublisher {
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
-                context.loop, context.counters, context.memory, context.metrics.blockedNanos,
+ host, context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
     }
 
@@ -345,8 +345,8 @@ public final class DeadLetterPublisher {
             Message message = message();
             long position = BrokerJournal.NONE;
             int share = 0;
-            if (message.durable() && route.isJournaled() && context.journal() != null) {
-                position = context.journal().append(message, route.journaledIds(), source.removal());
+            if (route.isJournaled(message.durable()) && context.journal() != null) {
+                position = context.journal().append(message, route.journaledIds(message.durable()), source.removal());
                 if (position == BrokerJournal.NONE) {
                     return false;
                 }

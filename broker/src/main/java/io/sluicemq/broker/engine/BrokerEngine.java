@@ -154,7 +154,9 @@ public final class BrokerEngine implements BridgeBroker {
     private VirtualHost newHost(TopologyRecord.HostPlaced placed, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
         VirtualHost host = new VirtualHost(placed, home, contexts, credits, settings, queueIds, queuesByUser);
-        host.clientSessions().publishWillsWith(new WillPublisher(sessions[home.loop.index()], host));
+        SessionRegistry registry = sessions[home.loop.index()];
+        host.clientSessions().publishWillsWith(
+                (user, clientId, will) -> new WillPublisher(registry, host, user, clientId).publish(will));
         return host;
     }
 

@@ -67,6 +67,11 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         }
     }
 
+    /** See {@link RoutingResult#journaledIds(boolean)}. */
+    private long positionOf(Message message, long position) {
+        return queue.isJournaled() && (message.durable() || queue.retained() != null) ? position : BrokerJournal.NONE;
+    }
+
     private boolean bypassesLengthLimit(@Nullable Completion completion) {
         return completion instanceof StreamCompletion once && !once.mayBeRejected()
                 && queue.options().rejectsOverflow();
@@ -75,7 +80,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     private void enqueueLocally(
             Message message, long position, int share, boolean reserved, @Nullable Completion completion,
             @Nullable Producer producer) {
-        long own = queue.isJournaled() ? position : BrokerJournal.NONE;
+        long own = positionOf(message, position);
         BrokerError error = null;
         if (completion instanceof StreamCompletion link && link.isPromised()) {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
@@ -110,7 +115,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** Like {@link #enqueue}, for a message for which the queue has {@linkplain Queue#promise promised} capacity. */
     public void enqueuePromised(LoopContext here, Message message, long position, int share, boolean reserved) {
-        long own = queue.isJournaled() ? position : BrokerJournal.NONE;
+        long own = positionOf(message, position);
         run(here.loop, () -> {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
             home.memory.holders().onEnqueued(queue);

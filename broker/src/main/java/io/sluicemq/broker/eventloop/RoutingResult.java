@@ -6,6 +6,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
@@ -208,6 +209,21 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return journaledIds.length > 0;
     }
 
+    /** Whether a message needs a journal record. The queue of retained messages also stores a transient one. */
+    public boolean isJournaled(boolean persistent) {
+        return isJournaled() && (persistent || retained() != null);
+    }
+
+    /** Returns the queues that the record names, if the message {@link #isJournaled(boolean)}. */
+    public long[] journaledIds(boolean persistent) {
+        return persistent ? journaledIds : new long[] {journaledIds[0]};
+    }
+
+    /** Returns null unless the route has the queue of retained messages, which routing adds first. */
+    public @Nullable RetainedTopics retained() {
+        return targets.length == 0 ? null : targets[0].queue().retained();
+    }
+
     public List<Queue> queues() {
         return Arrays.stream(targets).map(QueueProxy::queue).toList();
     }
@@ -222,7 +238,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     /** Whether a publish must follow waiting writes, for its turn at the journal or to preserve a queue's order. */
     public boolean mustWaitForJournal(JournalBackpressure backpressure, boolean persistent) {
         if (backpressure.hasWaitingWrites()) {
-            if (persistent && isJournaled()) {
+            if (isJournaled(persistent)) {
                 return true;
             }
             for (QueueProxy target : targets) {

@@ -5,11 +5,13 @@ import io.sluicemq.base.RefCount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
 import java.util.Arrays;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Counts the queues that hold one message, and lets them page it out to a single record. Used by all their loops. */
-public final class SharedMessageState extends RefCount {
+public final class SharedMessageState extends RefCount implements RetainedTopics.Recipients {
 
     private record PagedRecord(long position, int payloadBytes) {}
 
@@ -20,6 +22,11 @@ public final class SharedMessageState extends RefCount {
     public SharedMessageState(QueueProxy[] targets) {
         super(targets.length);
         this.targets = targets;
+    }
+
+    @Override
+    public Stream<String> queueNames() {
+        return Arrays.stream(targets).map(target -> target.queue().name());
     }
 
     /** Like {@link BrokerJournal#pageOut(Message, long, boolean)}, but reuses the record of another queue. */

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -9,7 +7,6 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -22,6 +19,7 @@ import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -34,7 +32,6 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -265,9 +262,14 @@ public final class Queue {
         return alarm;
     }
 
-    /** See {@link RetainedMessages#find}. */
-    public void findRetained(String bindingKey, String from, Consumer<RetainedMessages.Batch> callback) {
-        requireNonNull(parts.lastValues).findRetained(bindingKey, from, callback);
+    /** Returns null unless this is the queue of retained messages. May be called on any loop. */
+    public @Nullable RetainedTopics retained() {
+        return parts.lastValues == null ? null : parts.lastValues.retained;
+    }
+
+    /** Returns the sequence number of the next message of the lowest priority. */
+    public long nextSequence() {
+        return parts.ready.nextSequence(0);
     }
 
     /** Restarts the {@code x-expires} timer. */

@@ -63,6 +63,7 @@ public final class QueueConsumerOperations {
                     new PrefetchWindow(windowBytes, consumer, queue.loop(), () -> queue.dispatcher.reoffer(consumer));
         }
         queue.consumers.add(consumer);
+        queue.enqueueHandler.awaitsFirstConsumer = false;
         queue.slowConsumers.onConsumerAdded(consumer);
         count(consumer, 1);
         queue.expiryTimer.stop();

@@ -48,6 +48,7 @@ public final class QueuePersistence {
     public void restore(RecoveredMessages messages) {
         queue.loop().assertCurrent();
         assert queue.ready.size() == 0 : "a message was enqueued before recovery";
+        queue.enqueueHandler.awaitsFirstConsumer = false;
         queue.journaled.restore(messages);
         queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();

@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.broker.routing.Divert.Side;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -123,6 +124,10 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
 
     /** Precedes the exchange, so that the default exchange leaves the choice of the anycast queue to the address. */
     private void routeScope(RoutingTable<Q> table, List<Divert> diverts, String name, AddressScope scope) {
+        if (scope == AddressScope.RETAINED && table.queue(ServiceNames.RETAINED_QUEUE) instanceof Q retained) {
+            targets.add(retained);
+            endStep("", ServiceNames.RETAINED_QUEUE);
+        }
         if (scope.includesAnycast() && !divert(table, diverts, name, Side.QUEUE)
                 && table.address(name) instanceof Address<Q> address) {
             targets.addAnycast(address);

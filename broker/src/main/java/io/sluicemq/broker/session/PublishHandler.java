@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -27,6 +28,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -68,7 +70,7 @@ final class PublishHandler {
     void publish(RoutedPublish publish) {
         if (!(publish.producer() instanceof Producer producer)) {
             publishInMemory(publish);
-        } else if (refusalOfExcess(publish, producer) instanceof BrokerError error) {
+        } else if (refusalOf(publish, producer) instanceof BrokerError error) {
             context.counters.increment(Counter.REFUSED_BY_POLICY);
             publish.beginStep();
             publish.failStep(context.loop, error);
@@ -99,7 +101,11 @@ final class PublishHandler {
     }
 
     /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
-    private @Nullable BrokerError refusalOfExcess(RoutedPublish publish, Producer producer) {
+    private @Nullable BrokerError refusalOf(RoutedPublish publish, Producer producer) {
+        if (publish.message().scope() == AddressScope.RETAINED && publish.route().retained() instanceof RetainedTopics topics
+                && topics.checkCapacity(publish.message()) instanceof BrokerError error) {
+            return error;
+        }
         boolean excess = producer.parkedMessages() > 0 && producer.exceedsParkingLimit()
                 && (spool.mustTake(publish) || mustFollow(publish)) && !publish.route().prefersPause();
         return excess ? producer.refuseParking() : null;
@@ -285,7 +291,8 @@ final class PublishHandler {
     private long append(RoutedPublish publish) {
         Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
-        long position = context.journal().append(publish.message(), publish.route().journaledIds(), sequence);
+        long[] queueIds = publish.route().journaledIds(publish.message().durable());
+        long position = context.requireJournal().append(publish.message(), queueIds, sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
             context.journal().await(position, completion);

@@ -304,6 +304,7 @@ final class PublishSpool {
         final @Nullable Completion completion;
         final long sinceNanos;
         final int sizeBytes;
+        final int bodyBytes;
         final int overheadBytes;
         final boolean durable;
         /** Null once the publish is in a batch or has ended. */
@@ -324,6 +325,7 @@ final class PublishSpool {
             this.completion = completion;
             this.sinceNanos = sinceNanos;
             this.sizeBytes = message.sizeBytes();
+            this.bodyBytes = message.bodyBytes();
             this.overheadBytes = overheadBytes;
             this.durable = message.durable();
         }
@@ -399,6 +401,7 @@ final class PublishSpool {
             Request request = deferred == null || admission.mustFollow(producer, to.orderKeys)
                     ? new Request(this, entry, to.route, to.exchange)
                     : new Request(this, entry, deferred, null);
+            request.refreshTargets(session.host());
             requests.add(request);
             submitted++;
             admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop.nanoTime());
@@ -492,7 +495,7 @@ final class PublishSpool {
         private boolean[] reservedTargets = {};
 
         private Request(Lane lane, Entry entry, RoutingResult route, @Nullable MulticastAccounts exchange) {
-            super(context.counters, Message.placeholder(0, 0, entry.sizeBytes - Message.OVERHEAD_BYTES),
+            super(context.counters, Message.placeholder(0, entry.sizeBytes - Message.OVERHEAD_BYTES - entry.bodyBytes, entry.bodyBytes),
                     route.targets(), exchange);
             this.lane = lane;
             this.entry = entry;

@@ -11,6 +11,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -46,7 +47,7 @@ record RoutedPublish(
     }
 
     boolean isJournaled() {
-        return message.durable() && route.isJournaled();
+        return route.isJournaled(message.durable());
     }
 
     /**
@@ -57,6 +58,9 @@ record RoutedPublish(
     Object[] orderKeys() {
         if (producer == null || !producer.ordersPerTopic()) {
             return route.targets();
+        } else if (route.retained() instanceof RetainedTopics topics
+                && topics.mayExceedLimit(message.routingKey(), message, route.size() > 1)) {
+            return new Object[] {message.routingKey()};
         }
         Set<CapacityAccount> blocking = Stream.concat(
                 PublishDeferrer.accounts(route, multicast).filter(account -> account.blocks(message.sizeBytes())),

@@ -249,7 +249,7 @@ final class ServerResumableSession implements ResumableSession {
     @Override
     public PublishResult publishOnce(Message message, int id, Completion completion, Producer producer) {
         completion.addPending();
-        if (checkCapacity(SessionRecord.received(id)) instanceof BrokerError refusal) {
+        if (id != NO_ID && checkCapacity(SessionRecord.received(id)) instanceof BrokerError refusal) {
             releaseReservation();
             completion.fail(context.loop, refusal);
             return PublishResult.UNROUTABLE;
@@ -278,7 +278,7 @@ final class ServerResumableSession implements ResumableSession {
 
         @Override
         public @Nullable StreamSequence sequence() {
-            inRecord = state.durable;
+            inRecord = state.durable && id != NO_ID;
             return inRecord ? new StreamSequence(state.id, id) : null;
         }
 
@@ -308,7 +308,7 @@ final class ServerResumableSession implements ResumableSession {
             if (error != null) {
                 release(id);
                 whenDurable(() -> completion.fail(context.loop, error));
-            } else if (stored && !inRecord) {
+            } else if (stored && !inRecord && id != NO_ID) {
                 state.put(context, SessionRecord.received(id), 0, 0, 0);
                 whenDurable(() -> completion.succeed(context.loop));
             } else {
@@ -322,13 +322,11 @@ final class ServerResumableSession implements ResumableSession {
     @Override
     public void close(long expiryMillis, @Nullable Will will, Runnable done) {
         releaseReservation();
-        boolean denied = will != null && authorizer.publishTo(TOPIC_EXCHANGE, will.message().routingKey()) != null;
-        context.counters.add(Counter.DROPPED_WILLS, denied ? 1 : 0);
         Loop home = host.home().loop;
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
         Runnable close = () -> context.loop.send(home, () -> {
-            host.clientSessions().close(state, expiryMillis, denied ? null : will);
+            host.clientSessions().close(state, expiryMillis, will);
             home.send(context.loop, done);
         });
         context.loop.execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));

@@ -88,6 +88,9 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     private boolean closed;
     private int openChannels;
 
+    /** See {@link SessionRegistry#openDetached}. */
+    boolean detached;
+
     /** Null unless the connection is a link to another broker. */
     private @Nullable SessionBridgeOperations links;
     /** Null for a local user and for an admin session. */
@@ -373,6 +376,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     /** Releases the quotas and the client ID last, once consumers are cancelled and owned queues deleted. */
     private void finishClose(Callback<@Nullable Void> callback) {
+        if (detached) {
+            callback.onSuccess(null);
+            return;
+        }
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
         SessionRegistry.connectionQuota(spec, host).release(1);

@@ -107,7 +107,7 @@ final class SessionAlarmState {
 
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
     private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
-        if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || (persistent && target.isJournaled())
+        if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || target.isJournaled(persistent)
                 || target.mustWaitForJournal(context.journalBackpressure, false))) {
             return alarms.reason();
         }

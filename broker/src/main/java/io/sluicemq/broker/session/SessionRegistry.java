@@ -163,13 +163,12 @@ public final class SessionRegistry {
         return (spec.user().name().equals(ShardNetwork.USER) ? spec.user().usage() : host.usage()).connections();
     }
 
-    /** Opens a session of the broker itself, which no quota refuses. */
-    ServerSession openUnlimited(SessionSpec spec, VirtualHost host) {
+    /** Opens a session for a client that has disconnected. It holds neither a quota nor its client ID. */
+    ServerSession openDetached(SessionSpec spec, VirtualHost host) {
         host.placement().enter();
-        connectionQuota(spec, host).acquire();
-        spec.user().usage().connections().acquire();
         SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
         ServerSession session = new ServerSession(spec, host, this, budget);
+        session.detached = true;
         sessions.add(session);
         return session;
     }

@@ -1,18 +1,19 @@
 package io.sluicemq.broker.session;
 
-import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
+import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
-import io.sluicemq.api.message.Message;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Authorizes a session's requests for retained messages, and sends them to their queue. */
@@ -33,30 +34,59 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
     }
 
     @Override
-    public void put(Message message, Completion completion) {
-        BrokerError refusal = authorizer.publishTo(TOPIC_EXCHANGE, message.routingKey());
-        if (refusal == null && queue() instanceof QueueProxy queue) {
-            Message copy = message.withBodyOf(message);
-            copy.makeDurable();
-            session.producers().publishTo(queue, copy, completion);
-        } else {
-            completion.addPending();
-            completion.fail(
-                    session.loop(), refusal != null ? refusal : session.host().noQueue(SessionQueues.RETAINED.name()));
-        }
-    }
-
-    @Override
-    public void find(String bindingKey, String from, Consumer<Batch> callback) {
-        if (!(queue() instanceof QueueProxy queue) || !authorizer.mayReadTopics(bindingKey)) {
-            callback.accept(new Batch(List.of(), null));
+    public void openSnapshot(String queue, String bindingKey, String from, Consumer<@Nullable Snapshot> callback) {
+        if (!(queue() instanceof QueueProxy store)) {
+            callback.accept(null);
             return;
         }
-        Loop here = session.loop();
-        Loop there = queue.home().loop;
-        Runnable find = () -> queue.queue().findRetained(
-                bindingKey, from, batch -> there.send(here, () -> callback.accept(batch)));
-        // A message that another loop routed before the subscription existed may still be on its way.
-        here.send(there, from.isEmpty() ? () -> queue.home().afterAllLoops(find) : find);
+        RetainedTopics topics = requireNonNull(store.queue().retained());
+        Loop there = store.home().loop;
+        QueueProxy subscriber = session.host().table().queue(queue);
+        store.run(session.loop(), () -> topics.open(queue, bindingKey, from, cursor -> {
+            LongConsumer start = backlogEnd -> {
+                cursor.start();
+                there.send(session.loop(), () -> callback.accept(new OpenSnapshot(this, store, cursor, backlogEnd)));
+            };
+            if (subscriber == null) {
+                start.accept(0);
+                return;
+            }
+            // Each barrier lets a message that has reached one of the two queues reach the other.
+            subscriber.run(there, () -> subscriber.home().afterAllLoops(() -> {
+                long backlogEnd = subscriber.queue().nextSequence();
+                store.run(subscriber.home().loop, () -> store.home().afterAllLoops(() -> start.accept(backlogEnd)));
+            }));
+        }));
+    }
+
+    /** @param backlogEnd the first sequence number in the subscription's queue that is newer than the snapshot */
+    private record OpenSnapshot(
+            SessionRetainedMessages owner, QueueProxy store, RetainedTopics.Cursor cursor, long backlogEnd)
+            implements Snapshot {
+        @Override
+        public boolean hasBacklog() {
+            return backlogEnd > 0;
+        }
+
+        @Override
+        public boolean follows(Delivery delivery) {
+            return delivery.origin() instanceof QueueEntry entry && entry.sequence < backlogEnd;
+        }
+
+        @Override
+        public void read(Callback<Batch> callback) {
+            if (!owner.authorizer.mayReadTopics(cursor.key)) {
+                callback.onSuccess(new Batch(List.of(), null));
+                return;
+            }
+            // A message that another loop routed before the subscription existed may still be in flight.
+            owner.session.runOn(store, callback, (queue, response) -> store.home().afterAllLoops(() -> cursor.read(
+                    Callback.of(batch -> response.done(queue.loop(), batch), error -> response.failed(queue.loop(), error)))));
+        }
+
+        @Override
+        public void close() {
+            store.run(owner.session.loop(), cursor::close);
+        }
     }
 }

@@ -54,6 +54,7 @@ public final class DeferralQueue {
             case ANYCAST -> PREFIX + "anycast.";
             case MULTICAST -> PREFIX + "multicast.";
             case BOTH -> PREFIX + "both.";
+            case RETAINED -> PREFIX + "retained.";
         };
     }
 

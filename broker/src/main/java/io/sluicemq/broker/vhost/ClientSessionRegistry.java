@@ -5,6 +5,9 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.auth.ExternalLogin;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Will;
@@ -46,6 +49,11 @@ public final class ClientSessionRegistry {
 
     public record Opened(ClientSession session, boolean resumed) {}
 
+    /** Publishes a will with the permissions of its user and client ID. */
+    public interface WillSink {
+        void publish(UserPrincipal user, String clientId, Message will);
+    }
+
     private static final int MAX_EVICTIONS = 256;
     private static final long EVICTION_BACKOFF_MILLIS = 1000;
 
@@ -54,7 +62,7 @@ public final class ClientSessionRegistry {
     /** The number of sessions that subscribe to each shared queue. */
     private final Map<String, Integer> members = new HashMap<>();
 
-    private @Nullable Consumer<Will> wills;
+    private @Nullable WillSink wills;
     private long nextEvictionMillis;
 
     ClientSessionRegistry(VirtualHost host) {
@@ -62,7 +70,7 @@ public final class ClientSessionRegistry {
     }
 
     /** Sets the publisher of wills. Call before the host is used. */
-    public void publishWillsWith(Consumer<Will> publisher) {
+    public void publishWillsWith(WillSink publisher) {
         wills = publisher;
     }
 
@@ -187,7 +195,7 @@ public final class ClientSessionRegistry {
                 if (host.placement().isFrozen()) {
                     session.timer = null;
                 } else if (willFirst) {
-                    publishWill(state);
+                    publishWill(session);
                     update(session, state.with(state.expiryMillis(), state.closedMillis()));
                 } else {
                     host.home().counters.increment(Counter.EXPIRED_SESSIONS);
@@ -201,16 +209,18 @@ public final class ClientSessionRegistry {
     public void close(ClientSession session, long expiryMillis, @Nullable Will will) {
         boolean ends = expiryMillis == 0 || !session.durable || host.isDeleted();
         boolean delayed = will != null && will.delayMillis() > 0 && !ends;
+        UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
+        session.willUser = delayed ? user : null;
         session.holder = null;
         if (will != null && !delayed) {
-            requireNonNull(wills).accept(will);
+            requireNonNull(wills).publish(requireNonNull(user), session.state.clientId(), will.message());
         }
         if (ends) {
             end(session);
         } else {
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
-                    ? closed.withWill(will.delayMillis(), will.retained(), encode(will.message()))
+                    ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED, encode(will.message()))
                     : closed);
         }
         if (session.successor instanceof Request next) {
@@ -226,14 +236,26 @@ public final class ClientSessionRegistry {
         return record.array();
     }
 
-    private void publishWill(State state) {
+    private void publishWill(ClientSession session) {
+        State state = session.state;
         if (state.will().bytes().length == 0) {
             return;
+        }
+        UserPrincipal user = session.willUser != null ? session.willUser : host.config().users().apply(state.user());
+        session.willUser = null;
+        if (user == null) {
+            host.home().metrics.accessDenied(
+                    "the will of client ID '" + state.clientId() + "', whose user '" + state.user() + "' is unknown");
+            host.home().counters.increment(Counter.DROPPED_WILLS);
+            return;
+        } else if (user.external() instanceof ExternalLogin login) {
+            login.watch(() -> {}).run(); // applies the changes of its groups since the connection closed
         }
         try {
             Message message = MessageRecord.decode(
                     ByteBuffer.wrap(state.will().bytes()), host.config()::format, _ -> null);
-            requireNonNull(wills).accept(new Will(message, state.willRetained(), 0));
+            requireNonNull(wills).publish(user, state.clientId(),
+ message.scope(state.willRetained() ? AddressScope.RETAINED : AddressScope.NONE));
         } catch (MalformedRecordException e) {
             host.home().counters.increment(Counter.DROPPED_WILLS);
         }
@@ -251,7 +273,7 @@ public final class ClientSessionRegistry {
         if (session.timer != null) {
             session.timer.cancel();
         }
-        publishWill(session.state);
+        publishWill(session);
         session.append(host.home(), new SessionRecord.Ended(session.id));
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue, () -> {});

@@ -32,7 +32,6 @@ import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.DeferralQueue;
-import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
@@ -246,8 +245,7 @@ public final class VirtualHost implements RoutingView {
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
         // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
-        // No consumer would release the capacity that retained messages use.
-        CapacityAccount parent = DeferralQueue.isName(queue.name()) || SessionQueues.isRetained(queue.name())
+        CapacityAccount parent = DeferralQueue.isName(queue.name()) 
                 ? null
                 : account();
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));

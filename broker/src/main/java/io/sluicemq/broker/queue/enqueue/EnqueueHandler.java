@@ -34,6 +34,9 @@ public final class EnqueueHandler {
     /** A session that has no connection does not collect transient messages (MQTT 5.0 §4.1). */
     private final boolean ofSession;
 
+    /** Whether the queue is new, and the connection that created it has yet to add its consumer. */
+    public boolean awaitsFirstConsumer = true;
+
     public final ScheduledDeliveryHandler scheduled;
     public final OverflowPolicyHandler overflow;
     private final Dispatcher dispatcher;
@@ -150,7 +153,7 @@ public final class EnqueueHandler {
             return false;
         }
         if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
-                || (ofSession && !message.durable() && queue.consumers.isEmpty())) {
+                || (ofSession && !awaitsFirstConsumer && !message.durable() && queue.consumers.isEmpty())) {
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }

@@ -3,13 +3,12 @@ package io.sluicemq.broker.queue.enqueue;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -24,8 +23,6 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,9 +31,6 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A new message in memory is indexed at once. Recovered, requeued and other paged messages are scanned in batches,
  * while dispatch is suspended. The entries of messages that have left are swept once they are the majority.
- *
- * <p>The queue of retained messages has its topics as sorted keys, which count as topology memory. There, a message
- * with an empty body removes its key.
  */
 @LoopOwned
 public final class LastValueIndex {
@@ -63,8 +57,8 @@ public final class LastValueIndex {
     private final ArrayDeque<Range> unscanned = new ArrayDeque<>(0);
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
     private Map<Object, Value> values;
-    /** The same map in the queue of retained messages, otherwise null. */
-    private final @Nullable TreeMap<Object, Value> topics;
+    /** Null unless this is the queue of retained messages. */
+    public final @Nullable RetainedTopics retained;
     /** The searches for retained messages that wait for the scan, or for the end of a back-off. */
     private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
 
@@ -76,8 +70,8 @@ public final class LastValueIndex {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
-        this.topics = SessionQueues.isRetained(queue.name()) ? new TreeMap<>() : null;
-        this.values = topics == null ? new HashMap<>() : topics;
+        this.retained = SessionQueues.isRetained(queue.name()) ? new RetainedTopics(queue, pager, this) : null;
+        this.values = retained == null ? new HashMap<>() : retained.values;
     }
 
     public long sizeBytes() {
@@ -85,39 +79,28 @@ public final class LastValueIndex {
     }
 
     boolean retains() {
-        return topics != null;
-    }
-
-    private static long bytesOf(Object topic) {
-        return ENTRY_BYTES + 2L * topic.toString().length();
+        return retained != null;
     }
 
     private void charge(Object key, int entries) {
-        if (retains()) {
-            queue.services.topologyMemory().acquire(entries * bytesOf(key));
+        if (retained != null) {
+            retained.onKeysChanged(key, entries);
         } else {
             queue.memory.adjust((long) entries * ENTRY_BYTES);
         }
     }
 
-    /** Returns why a message cannot be retained, or null. Only a new topic needs capacity. */
+    /** Returns why a message must not enter the queue of retained messages, or null. */
     @Nullable
     BrokerError checkRetained(Message message) {
-        Share memory = queue.services.topologyMemory();
-        String host = queue.account().virtualHost();
-        if (!message.exchange().equals(AddressOperations.TOPIC_EXCHANGE)) {
-            return new BrokerError.NotAllowed(
-                    BrokerError.Kind.QUEUE, queue.name(), host, "only an MQTT publish can retain a message");
-        }
-        long limit = memory.limit() - memory.limit() / 4; // the rest is left for definitions
-        return message.bodyBytes() == 0 || values.containsKey(message.routingKey())
-                || memory.used() + bytesOf(message.routingKey()) <= limit
-                        ? null
-                        : new BrokerError.LimitReached("bytes of topology memory", queue.name(), host, limit);
+        return message.scope() == AddressScope.RETAINED
+                ? null
+                : new BrokerError.NotAllowed(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost(),
+                        "only an MQTT publish can retain a message");
     }
 
-    public void findRetained(String bindingKey, String from, Consumer<RetainedMessages.Batch> callback) {
-        searches.add(() -> new RetainedSearch(queue, pager, callback).start(requireNonNull(topics), bindingKey, from));
+    void whenIndexed(Runnable search) {
+        searches.add(search);
         resume();
     }
 
@@ -194,20 +177,19 @@ public final class LastValueIndex {
         Value other = values.put(key, value);
         if (other == null) {
             charge(key, 1);
-        } else if ((other.level != level || other.sequence != sequence) && isReady(other)) {
-            if (newest || other.isOlderThan(value)) {
-                remove(other);
-            } else {
-                values.put(key, other);
-                remove(value);
-                return;
-            }
+        } else if (other.level == level && other.sequence == sequence) {
+            other = null;
+        } else if (!newest && isReady(other) && !other.isOlderThan(value)) {
+            values.put(key, other);
+            remove(value);
+            return;
+        }
+        if (retained == null || !retained.onReplaced(message, other)) {
+            remove(other);
         }
         // During the scan, the message that an empty one removes may not have been found yet.
-        if (retains() && message.bodyBytes() == 0 && !(newest && (scanning || !unscanned.isEmpty()))) {
-            values.remove(key);
-            charge(key, -1);
-            remove(value);
+        if (retained != null && !(newest && (scanning || !unscanned.isEmpty()))) {
+            retained.removeIfDeleted(message.routingKey());
         }
     }
 
@@ -216,7 +198,10 @@ public final class LastValueIndex {
         return message.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? message.routingKey() : null;
     }
 
-    private void remove(Value value) {
+    void remove(@Nullable Value value) {
+        if (value == null || !isReady(value)) {
+            return;
+        }
         if (queue.ready.isPaged(value.level, value.sequence)) {
             pager.remover().drop(value.level, value.sequence, RemovalReason.REPLACED);
         } else {

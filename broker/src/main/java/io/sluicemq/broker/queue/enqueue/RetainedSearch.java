@@ -2,7 +2,6 @@ package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -40,21 +39,18 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         this.callback = callback;
     }
 
-    void start(TreeMap<Object, LastValueIndex.Value> topics, String key, String from) {
-        // The key "a.#" also matches "a", so the prefix omits the dot.
-        String prefix = key.replaceFirst("(?s)(^|\\.)[*#](\\..*)?\\z", "");
+    void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopics.Cursor cursor) {
         long bytes = 0;
         int examined = 0;
-        for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(from.isEmpty() ? prefix : from)
-                .entrySet()) {
+        for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(cursor.from).entrySet()) {
             String topic = (String) entry.getKey();
-            if (!topic.startsWith(prefix) || (prefix.equals(key) && !topic.equals(key))) {
+            if (!topic.startsWith(cursor.prefix) || (cursor.prefix.equals(cursor.key) && !topic.equals(cursor.key))) {
                 break;
             } else if (++examined > MAX_TOPICS || bytes >= MAX_BYTES) {
                 next = topic;
                 break;
-            } else if (Subscription.matches(key, topic)) {
-                bytes += add(topic, entry.getValue().sequence());
+            } else if (cursor.valueOf(topic, entry.getValue()) instanceof LastValueIndex.Value value) {
+                bytes += add(topic, value.sequence());
             }
         }
         if (paged.isEmpty()) {

@@ -194,7 +194,7 @@ final class MqttConnection extends ProtocolConnection {
 
     private void acknowledge(ConnectPacket connect, String clientId, MqttChannel opened) {
         if (connect.will() instanceof Packet.Publish last) {
-            will = new Will(opened.publishes.toMessage(last, requireNonNull(last.key())), last.retain(),
+            will = new Will(opened.publishes.toMessage(last, requireNonNull(last.key())),
                     1000 * last.properties().number(PacketProperties.WILL_DELAY, 0));
         }
         ByteBuf content = Unpooled.buffer().writeByte(opened.state.isResumed() && version > 3 ? 1 : 0).writeByte(0);

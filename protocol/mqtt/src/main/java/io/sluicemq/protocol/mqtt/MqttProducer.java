@@ -5,6 +5,7 @@ import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -70,7 +71,8 @@ final class MqttProducer extends ParkingProducer {
                 MqttMessageFormat.INSTANCE, TOPIC_EXCHANGE, key, List.of(),
                 MqttMessageFormat.header(packet.qos(), packet.retain(), sender, nextId, packet.properties().forwarded),
                 packet.body(), packet.qos() > 0, PortableMessage.DEFAULT_JMS_PRIORITY,
-                expirySeconds < 0 ? Message.NO_TTL : expirySeconds * 1000, connection.session()));
+                expirySeconds < 0 ? Message.NO_TTL : expirySeconds * 1000, connection.session()))
+                .scope(packet.retain() ? AddressScope.RETAINED : AddressScope.NONE);
     }
 
     void publish(Packet.Publish packet) {
@@ -80,16 +82,16 @@ final class MqttProducer extends ParkingProducer {
         } else if (key == null) {
             refuse(packet, ReasonCode.INVALID_TOPIC, "the topic has more than 255 bytes");
         } else if (packet.qos() == 0) {
-            publishUnacknowledged(toMessage(packet, key), packet.retain());
+            publishUnacknowledged(toMessage(packet, key));
         } else if (packet.qos() == 1 || !receiving.containsKey(packet.packetId())) {
             Ack ack = new Ack(packet);
             if (packet.qos() == 1 || !state.isReceived(packet.packetId())) {
                 Message message = toMessage(packet, key);
-                if (packet.qos() == 2 && state.needsReservation(message)) {
+                if ((packet.qos() == 2 || packet.retain()) && state.needsReservation(message)) {
                     reserveAndPublish(packet, message, ack);
                     return;
                 }
-                publish(message, packet.retain(), ack);
+                publish(message, ack);
             }
             ack.seal();
         }
@@ -106,7 +108,7 @@ final class MqttProducer extends ParkingProducer {
         };
         state.reserve(message, Callback.of(_ -> {
             if (open) {
-                publish(message, packet.retain(), ack);
+                publish(message, ack);
             }
             finish.run();
         }, error -> {
@@ -115,20 +117,19 @@ final class MqttProducer extends ParkingProducer {
         }));
     }
 
-    private void publish(Message message, boolean retain, Ack ack) {
-        if (retain) {
-            // First, so that the journal cannot have the message's ID without this copy.
-            connection.session().retained().put(message, ack);
-        }
+    private void publish(Message message, Ack ack) {
+        boolean retain = message.scope() == AddressScope.RETAINED;
+        int id = ack.type == Packet.PUBREC ? ack.packetId : ResumableSession.NO_ID;
         int parked = parkedMessages();
-        PublishResult result = ack.type == Packet.PUBACK
+        PublishResult result = ack.type == Packet.PUBACK && !retain
                 ? publish(message, ack, null)
-                : publish(message, null, same -> state.publishOnce(same, ack.packetId, ack, this));
+                : publish(message, null, same -> state.publishOnce(same, id, ack, this));
         if (result instanceof PublishRefusal refusal) {
             ack.setError(explain(refusal, message));
-        } else if (result.isUnroutable() && ack.type == Packet.PUBACK) {
+        } else if (result.queueCount() == (retain ? 1 : 0) && ack.type == Packet.PUBACK) {
             ack.reason = ReasonCode.NO_SUBSCRIBERS;
-        } else if (parkedMessages() > parked) {
+        }
+        if (parkedMessages() > parked) {
             ack.blocked = true;
             if (overtaken > 0) {
                 overtake(ordered.removeLast());
@@ -139,16 +140,7 @@ final class MqttProducer extends ParkingProducer {
     }
 
     /** Such a client cannot be stopped, and a read pause would stop its other topics too. */
-    private void publishUnacknowledged(Message message, boolean retain) {
-        if (retain) {
-            Completion stored = Completion.of(loop(), error -> {
-                if (error != null) {
-                    logDropped(error);
-                }
-            });
-            connection.session().retained().put(message, stored);
-            stored.seal();
-        }
+    private void publishUnacknowledged(Message message) {
         if (connection.parkedPublishes().isNearLimit() && blockedKeys.contains(message.routingKey().hashCode())) {
             connection.session().producers().onBlockedPublishDropped();
             logDropped(new BrokerError.AddressFull(message.routingKey(), "", ConnectionReport.blockedOn(this)));
@@ -314,9 +306,6 @@ final class MqttProducer extends ParkingProducer {
                 open = false;
                 loop().execute(() -> connection.fail(reason, problem)); // the broker may be admitting publishes
                 return;
-            } else if (reason >= ReasonCode.UNSPECIFIED && type == Packet.PUBREC) {
-                // The client reuses the identifier without a PUBREL, and the retained copy alone may have failed.
-                state.release(packetId);
             }
             DataTypeCodec.writeAck(connection.out(), type, packetId, connection.isVersion5() ? reason : 0);
             if (released) {

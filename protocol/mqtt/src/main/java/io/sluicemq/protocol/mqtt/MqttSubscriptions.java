@@ -121,13 +121,13 @@ final class MqttSubscriptions {
             // It may have messages although it has no subscriptions.
             steps.add(next -> consume(new Subscription("", "", 0), Callback.always(next)));
         }
+        retained.restore(steps, key -> mapOf(key).get(key));
         runAll(steps.iterator(), done);
     }
 
     void start() {
         started = true;
         changing = false;
-        retained.restore(key -> mapOf(key).get(key) instanceof Subscription found ? retainedMatch(found) : null);
         resume();
     }
 
@@ -179,12 +179,21 @@ final class MqttSubscriptions {
                 ? new Subscription(requested.group(), requested.key(), requested.options() - 1)
                 : requested;
         long skip = NO_RETAINED | (mapOf(granted.key()).containsKey(granted.key()) ? RETAINED_IF_NEW : 0);
-        add(granted, Callback.then(() -> {
-            if (!shared && (granted.options() & skip) == 0) {
-                retained.add(granted.key(), "", retainedMatch(granted));
+        Runnable accept = () -> respond.accept((int) granted.options() & QOS);
+        if (shared || (granted.options() & skip) != 0) {
+            add(granted, Callback.then(accept, error -> respond.accept(ReasonCode.of(error))));
+            return;
+        }
+        retained.add(granted, "", () -> add(granted, Callback.then(() -> {
+            if (retained.has(granted.key())) {
+                accept.run();
+            } else {
+                retained.add(granted, "", accept); // the virtual host may have retained its first message meanwhile
             }
-            respond.accept((int) granted.options() & QOS);
-        }, error -> respond.accept(ReasonCode.of(error))));
+        }, error -> {
+            retained.remove(granted.key());
+            respond.accept(ReasonCode.of(error));
+        })));
     }
 
     private void add(Subscription subscription, Callback<@Nullable Void> callback) {
@@ -245,13 +254,13 @@ final class MqttSubscriptions {
         List<MqttConsumer> all = new ArrayList<>(consumers.values());
         Collections.rotate(all, turn++);
         all.stream().filter(each -> !changing || each.receiving).forEach(MqttConsumer::replenish);
-        if (live && deliveries.awaitsMessages() && !draining) {
-            findAbandoned();
+        if (live && (retained.awaitsBacklog() || deliveries.awaitsMessages()) && !draining) {
+            drainBacklog();
         }
     }
 
-    /** An awaited message that is not in the drained queue will never come. */
-    private void findAbandoned() {
+    /** Finds the end of the messages that precede a snapshot. Without one, an awaited message will never come. */
+    private void drainBacklog() {
         if (!(own instanceof MqttConsumer consumer)) {
             deliveries.abandonAwaited();
         } else if (consumer.hasDemand()) {
@@ -259,16 +268,19 @@ final class MqttSubscriptions {
             consumer.interrupted = false;
             consumer.drain(() -> {
                 draining = false;
-                if (consumer.hasDemand() && !consumer.interrupted) {
+                if (!consumer.hasDemand()) {
+                    return;
+                } else if (!consumer.interrupted && retained.awaitsBacklog()) {
+                    retained.onBacklogSent();
+                } else if (!consumer.interrupted) {
                     deliveries.abandonAwaited();
-                } else if (consumer.hasDemand()) {
-                    connection.loop().execute(this::resume);
                 }
+                connection.loop().execute(this::resume);
             });
         }
     }
 
-    private static DeliveryTracker.Match retainedMatch(Subscription subscription) {
+    static DeliveryTracker.Match retainedMatch(Subscription subscription) {
         return new DeliveryTracker.Match((int) subscription.options() & QOS, true, withId(NO_IDS, subscription));
     }
 
@@ -345,7 +357,8 @@ final class MqttSubscriptions {
         }
 
         boolean hasDemand() {
-            return messageCredit() > 0 && deliveries.canSend() && !changing && retained.isIdle() && !isEnded();
+            return messageCredit() > 0 && deliveries.canSend() && !changing && !isEnded()
+                    && (retained.isIdle() || retained.awaitsBacklog());
         }
 
         @Override
@@ -363,7 +376,7 @@ final class MqttSubscriptions {
                 return SKIPPED;
             }
             interrupted = true;
-            if (this == own && !delivery.acquiredBefore() && !deliveries.awaits(content.header())) {
+            if (this == own && retained.isIdle() && !delivery.acquiredBefore() && !deliveries.awaits(content.header())) {
                 deliveries.abandonAwaited(); // they would have preceded this one
             }
             connection.out(); // schedules the flush that releases the window, even if the message is held
@@ -373,7 +386,7 @@ final class MqttSubscriptions {
 
         @Override
         protected boolean fits(Delivery delivery, long creditBytes) {
-            return deliveries.canSend();
+            return deliveries.canSend() && (this != own || retained.yieldsTo(delivery));
         }
 
         @Override

@@ -1,28 +1,38 @@
 package io.sluicemq.protocol.mqtt;
 
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends the retained messages of new subscriptions (MQTT 5.0 §3.3.1.3). The session's queue waits meanwhile, so that a
- * retained message never follows a newer one. The session stores where an interrupted search must continue.
+ * Sends the retained messages of new subscriptions (MQTT 5.0 §3.3.1.3). The session's queue delivers its older
+ * messages first and then waits, which keeps the order of each topic. The session stores where an interrupted search
+ * must continue.
  */
 @LoopOwned
 final class RetainedSender {
     private static final String PREFIX = "t";
+    private static final int SEARCH_BYTES = 768;
 
     private static final class Search {
         final String key;
         final DeliveryTracker.Match match;
+        final RetainedMessages.Snapshot snapshot;
+        boolean awaitsBacklog;
         /** The topics of the messages that the client does not have yet, in ascending order. */
         final Set<String> unacknowledged = new LinkedHashSet<>();
 
@@ -30,7 +40,9 @@ final class RetainedSender {
         @Nullable
         String next;
 
-        Search(String key, String from, DeliveryTracker.Match match) {
+        Search(String key, String from, DeliveryTracker.Match match, RetainedMessages.Snapshot snapshot) {
+            this.snapshot = snapshot;
+            this.awaitsBacklog = snapshot.hasBacklog();
             this.key = key;
             this.next = from;
             this.match = match;
@@ -56,13 +68,27 @@ final class RetainedSender {
         this.resume = resume;
     }
 
-    void add(String key, String from, DeliveryTracker.Match match) {
+    /** Opens the snapshot of a subscription, unless no message was ever retained. */
+    void add(Subscription subscription, String from, Runnable done) {
+        String key = subscription.key();
         remove(key);
-        searches.put(key, new Search(key, from, match));
+        connection.session().retained().openSnapshot(state.queueOf(subscription), key, from, snapshot -> {
+            if (snapshot != null) {
+                searches.put(key, new Search(key, from, MqttSubscriptions.retainedMatch(subscription), snapshot));
+                connection.session().connectionMemory().adjust(SEARCH_BYTES);
+            }
+            done.run();
+        });
+    }
+
+    boolean has(String key) {
+        return searches.containsKey(key);
     }
 
     void remove(String key) {
         if (searches.remove(key) instanceof Search search) {
+            search.snapshot.close();
+            connection.session().connectionMemory().adjust(-SEARCH_BYTES);
             while (!search.unsent.isEmpty()) {
                 release(search.unsent.removeFirst());
             }
@@ -74,32 +100,50 @@ final class RetainedSender {
         message.releaseBody();
     }
 
-    /** @param subscriptions returns null for a binding key that has no subscription */
-    void restore(Function<String, DeliveryTracker.@Nullable Match> subscriptions) {
-        for (String name : state.values().keySet()) {
-            if (name.startsWith(PREFIX)) {
-                String[] parts = name.substring(PREFIX.length()).split("\0", 2);
-                state.remove(name);
-                if (subscriptions.apply(parts[0]) instanceof DeliveryTracker.Match match) {
-                    add(parts[0], parts[1], match);
-                }
+    /**
+     * Adds the steps that continue the interrupted searches.
+     *
+     * @param subscriptions returns null for a binding key that has no subscription
+     */
+    void restore(List<Consumer<Runnable>> steps, Function<String, @Nullable Subscription> subscriptions) {
+        state.values().keySet().stream().filter(name -> name.startsWith(PREFIX)).forEach(name -> steps.add(next -> {
+            String[] parts = name.substring(PREFIX.length()).split("\0", 2);
+            state.remove(name);
+            if (subscriptions.apply(parts[0]) instanceof Subscription subscription) {
+                add(subscription, parts[1], next);
+            } else {
+                next.run();
             }
-        }
+        }));
+    }
+
+    /** Returns whether a delivery of the session's queue may be sent before the remaining retained messages. */
+    boolean yieldsTo(Delivery delivery) {
+        return isIdle() || searches.firstEntry().getValue().snapshot.follows(delivery);
+    }
+
+    boolean awaitsBacklog() {
+        return !isIdle() && searches.firstEntry().getValue().awaitsBacklog;
+    }
+
+    void onBacklogSent() {
+        searches.firstEntry().getValue().awaitsBacklog = false;
     }
 
     boolean isIdle() {
         return searches.isEmpty();
     }
 
-    /** Sends as much as the client accepts. Returns whether nothing remains. */
+    /** Sends as much as the client accepts. Returns whether the session's queue has the next turn. */
     boolean send() {
-        while (!waiting && !searches.isEmpty()) {
+        while (!waiting && !isIdle() && !awaitsBacklog()) {
             Search search = searches.firstEntry().getValue();
-            if (search.unsent.isEmpty() && search.next instanceof String from) {
+            if (search.unsent.isEmpty() && search.next != null) {
                 waiting = true;
-                connection.session().retained().find(search.key, from, batch -> onFound(search, batch));
+                search.snapshot.read(Callback.of(batch -> onFound(search, batch),
+                        error -> connection.fail(ReasonCode.of(error), ClientError.of(error).description())));
             } else if (search.unsent.isEmpty()) {
-                searches.remove(search.key);
+                remove(search.key);
             } else if (!deliveries.canSend()) {
                 break;
             } else if (!connection.output().isWritable()) {
@@ -109,7 +153,7 @@ final class RetainedSender {
                 send(search, search.unsent.removeFirst());
             }
         }
-        return isIdle();
+        return isIdle() || awaitsBacklog();
     }
 
     private void send(Search search, Message message) {

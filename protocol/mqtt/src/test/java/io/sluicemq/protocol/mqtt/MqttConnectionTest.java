@@ -1,0 +1,126 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.protocol.mqtt.MqttWireClient.QOS_2;
+import static io.sluicemq.protocol.mqtt.MqttWireClient.RETAIN;
+import static io.sluicemq.protocol.mqtt.MqttWireClient.connectPacket;
+import static io.sluicemq.protocol.mqtt.MqttWireClient.packet;
+import static io.sluicemq.protocol.mqtt.MqttWireClient.subscribePacket;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.protocol.common.InMemoryBroker;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class MqttConnectionTest extends MqttFixture {
+    private static byte[] conversation(String id) {
+        return ByteBufUtil.getBytes(Unpooled.wrappedBuffer(connectPacket(id), subscribePacket(id + "/+"),
+                packet(0x35, id + "/t", 7, (byte) 0, "text".getBytes(UTF_8)), packet(0x62, 7), packet(0xC0)));
+    }
+
+    @Test
+    void shouldAcceptInputInPiecesOfAnySize() {
+        for (int size : new int[] {1, 2, 3, 5, 8, 13, 50, 1000}) {
+            MqttWireClient client = new MqttWireClient(broker);
+            byte[] input = conversation("c" + size);
+            for (int at = 0; at < input.length; at += size) {
+                client.connection.send(Arrays.copyOfRange(input, at, Math.min(input.length, at + size)));
+            }
+
+            assertThat(client.receive()).as("pieces of %d bytes", size).containsExactlyInAnyOrder(
+"CONNACK 00", "SUBACK 01", "PUBREC 00", "PUBCOMP 00", "PINGRESP", "c" + size + "/t=text");
+            client.connection.drop();
+        }
+    }
+
+    /** An exception on an event loop fails the test, and so does a leak. */
+    @Test
+    void shouldSurviveDamageOrACloseAtEveryOffset() {
+        byte[] input = conversation("c");
+        for (int at = 0; at < input.length; at++) {
+            byte[] damaged = input.clone();
+            damaged[at] ^= (byte) (1 << (at % 8));
+            InMemoryBroker.Connection corrupt = broker.connect();
+            corrupt.send(damaged);
+            corrupt.drop();
+            InMemoryBroker.Connection truncated = broker.connect();
+            truncated.send(Arrays.copyOf(input, at));
+            truncated.drop();
+        }
+
+        assertThat(broker.counters().connections()).isZero();
+    }
+
+    /** §4.13 */
+    @ParameterizedTest
+    @CsvSource({
+        "QoS 3, 3606000174000100, 81",
+        "a length of five bytes, 30ffffffff01, 81",
+        "a topic beyond its packet, 3003000574, 81",
+        "invalid UTF-8, 30040001ff00, 81",
+        "reserved flags, c100, 81",
+        "packet identifier 0, 3206000174000000, 82",
+        "an unknown alias, 3006000003230001, 82",
+        "a wildcard in a topic, 300400012300, 90",
+        "alias 0, 300700017403230000, 94"})
+    void shouldCloseWithAReason(String input, String hex, String reason) {
+        MqttWireClient client = connect("c");
+
+        assertThat(client.call(HexFormat.of().parseHex(hex))).as(input).containsExactly("DISCONNECT " + reason);
+        assertThat(client.connection.isClosed()).isTrue();
+    }
+
+    /** §4.7: the routing table and the search for retained messages must agree. */
+    @ParameterizedTest
+    @CsvSource({
+        "a/#, a, true", "a/#, a/b/c, true", "a/#, ab, false", "a/+, a/, true", "a/+, a, false", "+/+, /a, true",
+        "+, a.b, true", "a/b, a.b, false", "a/*, a/b, false", "+/a, $x/a, false", "$x/#, $x/a, true"})
+    void shouldMatchFilters(String filter, String topic, boolean matches) {
+        MqttWireClient client = connect("c");
+        client.subscribe(filter);
+
+        assertThat(client.publish(topic, RETAIN, "x")).isEqualTo(matches ? List.of(topic + "=x") : List.of());
+        assertThat(retained(filter)).hasSize(matches ? 1 : 0);
+    }
+
+    /** §4.3.3 */
+    @Test
+    void shouldStoreQos2OnceAcrossACrash() {
+        connect("s").subscribe("t");
+        assertThat(connect("p").publish("t", QOS_2, "once")).containsExactly("PUBREC 00");
+        broker.crash();
+
+        assertThat(connect("p").publish("t", QOS_2, "once")).containsExactly("PUBREC 00");
+
+        assertThat(new MqttWireClient(broker).call(connectPacket("s"))).containsExactly("CONNACK 00", "t=once");
+    }
+
+    /** §3.1.4 */
+    @Test
+    void shouldPassUnacknowledgedMessagesToTheConnectionThatTakesOver() {
+        MqttWireClient first = fill("t");
+
+        assertThat(new MqttWireClient(broker).call(connectPacket("slow"))).containsExactly("CONNACK 00", "t=first");
+        assertThat(first.receive()).containsExactly("DISCONNECT 8e");
+    }
+
+    /** §3.1.2.11.2 */
+    @Test
+    void shouldDeleteTheQueueOfAnExpiredSession() {
+        MqttWireClient client = connect("c");
+        client.subscribe("t");
+        client.connection.drop();
+
+        broker.advance(Duration.ofMinutes(59));
+        assertThat(broker.counters().queues()).isOne();
+        broker.advance(Duration.ofMinutes(2));
+        assertThat(broker.counters().queues()).isZero();
+    }
+}

@@ -1,0 +1,124 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.protocol.mqtt.MqttWireClient.QOS_1;
+import static io.sluicemq.protocol.mqtt.MqttWireClient.RETAIN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.broker.settings.AddressLimits;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A retained message and its live copies are one publish (MQTT 5.0 §3.3.1.3). */
+class RetainedPublishTest extends MqttFixture {
+    @ParameterizedTest
+    @CsvSource({"0, second, ''", "2, second, PUBACK 97", "4, second, PUBREC 97", "2, '', PUBACK 97"})
+    void shouldHaveNoEffectIfItIsRefused(int qos, String text, String response) {
+        MqttWireClient slow = fill("fail");
+
+        assertThat(String.join("", connect("p").publish("fail", qos | RETAIN, text))).isEqualTo(response);
+
+        assertThat(slow.receiveAll()).isEmpty();
+        assertThat(retained("#")).containsExactly("retained fail=first");
+    }
+
+    @Test
+    void shouldTakeEffectWhenItIsAdmittedAndReachThoseWhoSubscribedMeanwhile() {
+        MqttWireClient slow = fill("block");
+        MqttWireClient publisher = connect("p");
+        MqttWireClient late = connect("late");
+        List<String> texts = IntStream.range(0, 40).mapToObj(i -> i + " ".repeat(20_000)).toList(); // most go to disk
+        texts.forEach(text -> assertThat(publisher.publish("block", QOS_1 | RETAIN, text)).isEmpty());
+        publisher.publish("other", RETAIN, "flows");
+
+        assertThat(late.subscribe("#")).containsExactly("retained block=first", "retained other=flows");
+
+        List<String> received = new ArrayList<>();
+        for (int i = 0; i < texts.size(); i++) {
+            slow.receiveAll();
+            late.receiveAll().forEach(each -> received.add(each.trim()));
+        }
+        assertThat(received).isEqualTo(texts.stream().map(text -> "block=" + text.trim()).toList());
+        assertThat(publisher.receive()).hasSameSizeAs(texts).containsOnly("PUBACK 00");
+    }
+
+    @Test
+    void shouldStoreOnlyTheRetainedCopyOfQos0() {
+        MqttWireClient offline = connect("offline");
+        offline.subscribe("t");
+        offline.connection.drop();
+        connect("online").subscribe("t");
+
+        connect("p").publish("t", RETAIN, "kept");
+        assertThat(broker.counters().readyMessages()).isOne();
+        broker.crash();
+
+        assertThat(broker.counters().readyMessages()).isOne();
+        assertThat(retained("t")).containsExactly("retained t=kept");
+    }
+
+    @Test
+    void shouldNotCountTheRetainedCopyAgainstItsTopic() {
+        fill("fail");
+        broker.crash();
+        connect("slow").receiveAll();
+
+        assertThat(connect("p").publish("fail", QOS_1 | RETAIN, "second")).containsExactly("PUBACK 00");
+    }
+
+    @Test
+    void shouldCountAgainstTheVirtualHostAndStillAllowReplacementAndDeletion() {
+        broker = start(Map.of("/", AddressLimits.ofVirtualHost(AddressLimits.NONE, 2)));
+        MqttWireClient publisher = connect("p");
+        publisher.publish("a", QOS_1 | RETAIN, "1");
+        publisher.publish("b", QOS_1 | RETAIN, "1");
+        MqttWireClient blocked = connect("blocked");
+        MqttWireClient subscriber = connect("s");
+        subscriber.subscribe("b");
+
+        assertThat(blocked.publish("c", QOS_1 | RETAIN, "1")).isEmpty();
+        assertThat(publisher.publish("a", QOS_1 | RETAIN, "2")).containsExactly("PUBACK 10");
+        assertThat(publisher.publish("b", QOS_1 | RETAIN, "")).containsExactly("PUBACK 00");
+        assertThat(subscriber.receiveAll()).containsExactly("b=");
+
+        assertThat(blocked.receive()).containsExactly("PUBACK 10");
+        assertThat(retained("#")).containsExactly("retained a=2", "retained c=1");
+    }
+
+    @Test
+    void shouldNotDeliverAMessageWhoseTopicIsOneTooMany() {
+        MqttWireClient publisher = connect("p");
+        MqttWireClient subscriber = connect("s");
+        publisher.publish("known", RETAIN, "1");
+        subscriber.subscribe("#");
+        broker.engine().topologyMemory().limit(broker.engine().topologyMemory().used());
+
+        assertThat(publisher.publish("new", QOS_1 | RETAIN, "2")).containsExactly("PUBACK 97");
+        publisher.publish("new", RETAIN, "2");
+        assertThat(publisher.publish("known", QOS_1 | RETAIN, "2")).containsExactly("PUBACK 00");
+
+        assertThat(subscriber.receiveAll()).containsExactly("known=2");
+    }
+
+    @Test
+    void shouldBoundQos0DuringADiskAlarm() {
+        MqttWireClient client = connect("p");
+        client.subscribe("commands");
+        client.publish("t", RETAIN, "first");
+        broker.fillDisk();
+        String text = "x".repeat(4000);
+
+        for (int i = 0; i < 3000; i++) {
+            client.publish("t", RETAIN, text);
+        }
+
+        assertThat(broker.counters().messageBytes()).isLessThan(1 << 20);
+        assertThat(broker.counters().get(Counter.DROPPED_WHILE_BLOCKED)).isGreaterThan(2000);
+        assertThat(client.publish("commands", 0, "flows")).containsExactly("commands=flows");
+    }
+}

@@ -1,0 +1,168 @@
+package io.sluicemq.protocol.stomp;
+
+import static io.sluicemq.protocol.stomp.StompWireClient.LOGIN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.protocol.common.InMemoryBroker;
+import io.sluicemq.protocol.stomp.StompWireClient.Frame;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The sections are those of STOMP 1.2. */
+class StompConnectionTest {
+    private static final String SEND = "SEND|destination:/queue/q";
+    private static final String SUBSCRIBE = "SUBSCRIBE|id:s|destination:/queue/q";
+
+    private final InMemoryBroker broker = new InMemoryBroker(new StompProvider(new StompOptions(false, false)));
+
+    @AfterEach
+    void checkForLeaks() {
+        broker.close();
+    }
+
+    private StompWireClient connect() {
+        StompWireClient client = new StompWireClient(broker);
+        assertThat(client.send(LOGIN + "|accept-version:1.2")).containsExactly("CONNECTED");
+        return client;
+    }
+
+    private static byte[] conversation(String queue) {
+        return StompWireClient.encode(LOGIN + "|accept-version:1.2", SUBSCRIBE + queue, "BEGIN|transaction:t",
+                SEND + queue + "|transaction:t|content-length:3||a\0b", "COMMIT\r|transaction:t\r|receipt:r");
+    }
+
+    @Test
+    void shouldAcceptInputInPiecesOfAnySize() {
+        for (int size : new int[] {1, 2, 3, 5, 8, 13, 50, 1000}) {
+            StompWireClient client = new StompWireClient(broker);
+            byte[] input = conversation("c" + size);
+            for (int at = 0; at < input.length; at += size) {
+                client.connection.send(Arrays.copyOfRange(input, at, Math.min(input.length, at + size)));
+            }
+
+            assertThat(client.receive()).as("pieces of %d bytes", size).map(Frame::summary)
+.containsExactlyInAnyOrder("CONNECTED", "a\0b", "RECEIPT r");
+            client.connection.drop();
+        }
+    }
+
+    /** An exception on an event loop fails the test, and so does a leak. */
+    @Test
+    void shouldSurviveDamageOrACloseAtEveryOffset() {
+        byte[] input = conversation("c");
+        for (int at = 0; at < input.length; at++) {
+            byte[] damaged = input.clone();
+            damaged[at] ^= (byte) (1 << (at % 8));
+            InMemoryBroker.Connection corrupt = broker.connect();
+            corrupt.send(damaged);
+            corrupt.drop();
+            InMemoryBroker.Connection truncated = broker.connect();
+            truncated.send(Arrays.copyOf(input, at));
+            truncated.drop();
+        }
+
+        assertThat(broker.counters().connections()).isZero();
+    }
+
+    /** "Protocol Negotiation" */
+    @ParameterizedTest
+    @CsvSource({"'1.0,1.1', 1.1", "'1.2,1.0,2.0', 1.2"})
+    void shouldChooseTheHighestCommonVersion(String offered, String chosen) {
+        assertThat(new StompWireClient(broker).call(LOGIN + "|accept-version:" + offered).getFirst().headers())
+                .containsEntry("version", chosen);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {LOGIN + "x", LOGIN + "|accept-version:2.0", LOGIN + "|heart-beat:x", SEND})
+    void shouldRefuseAHandshake(String frame) {
+        StompWireClient client = new StompWireClient(broker);
+
+        assertThat(client.send(frame)).containsExactly("ERROR");
+        assertThat(client.connection.isClosed()).isTrue();
+    }
+
+    /** "ERROR" */
+    @ParameterizedTest
+    @ValueSource(strings = {
+        "UNKNOWN", "SEND", LOGIN, SEND + "|no colon", SEND + "|a:\\t", SEND + "|content-length:-1",
+        SEND + "|content-length:1||ab", SEND + "|content-length:99999999", SEND + "|transaction:unknown",
+        "COMMIT|transaction:unknown"})
+    void shouldExecuteOnlyTheFramesBeforeAnInvalidOne(String frame) {
+        StompWireClient client = connect();
+
+        assertThat(client.send(SEND + "||before", frame, SEND + "||after")).containsExactly("ERROR");
+
+        assertThat(client.connection.isClosed()).isTrue();
+        assertThat(connect().send(SUBSCRIBE)).containsExactly("before");
+    }
+
+    /** "Value Encoding" and "Repeated Header Entries" */
+    @Test
+    void shouldKeepEscapedHeadersAndTheFirstOfARepeatedOne() {
+        assertThat(connect().call(SUBSCRIBE, SEND + "|a\\cb:\\n\\\\|n:1|n:2").getFirst().headers())
+                .containsEntry("a\\cb", "\\n\\\\").containsEntry("n", "1");
+    }
+
+    /** "SUBSCRIBE ack Header" */
+    @ParameterizedTest
+    @CsvSource({"client, c", "client-individual, ac"})
+    void shouldRedeliverWhatWasNotAcknowledged(String mode, String remaining) {
+        StompWireClient client = connect();
+        List<Frame> messages = client.call(SEND + "||a", SEND + "||b", SEND + "||c", SUBSCRIBE + "|ack:" + mode);
+
+        client.send("ACK|id:" + messages.get(1).headers().get("ack"));
+        client.connection.drop();
+
+        assertThat(String.join("", connect().send(SUBSCRIBE))).isEqualTo(remaining);
+    }
+
+    @Test
+    void shouldPublishOnlyWhatIsCommitted() {
+        StompWireClient client = connect();
+
+        assertThat(client.send(SUBSCRIBE, "BEGIN|transaction:a", "BEGIN|transaction:b", SEND + "|transaction:a||a",
+                SEND + "|transaction:b||b", "ABORT|transaction:a")).isEmpty();
+        assertThat(client.send("COMMIT|transaction:b")).containsExactly("b");
+    }
+
+    @Test
+    void shouldWithholdOnlyTheReceiptsOfAFullQueue() {
+        StompWireClient client = connect();
+        String small = "|destination:/queue/" + InMemoryBroker.SMALL_QUEUE;
+
+        assertThat(client.send("SEND|receipt:1" + small, "SEND|receipt:2" + small, SEND + "|receipt:3"))
+                .containsExactlyInAnyOrder("RECEIPT 1", "RECEIPT 3");
+        assertThat(connect().send("SUBSCRIBE|id:s" + small)).hasSize(2);
+        assertThat(client.receive()).map(Frame::summary).containsExactly("RECEIPT 2");
+    }
+
+    @Test
+    void shouldRecoverOnlyPersistentMessages() {
+        assertThat(connect().send(SEND + "||a", SEND + "|persistent:true|receipt:r||b")).containsExactly("RECEIPT r");
+        broker.crash();
+
+        assertThat(connect().send(SUBSCRIBE)).containsExactly("b");
+    }
+
+    /** "Heart-beating" */
+    @Test
+    void shouldCloseAConnectionThatMissesItsHeartbeats() {
+        StompWireClient client = new StompWireClient(broker);
+        client.send(LOGIN + "|accept-version:1.2|heart-beat:1000,0");
+        for (int i = 0; i < 5; i++) {
+            broker.advance(Duration.ofSeconds(1));
+            client.connection.send(new byte[] {'\n'});
+        }
+        assertThat(client.connection.isClosed()).isFalse();
+
+        broker.advance(Duration.ofSeconds(4));
+
+        assertThat(client.connection.isClosed()).isTrue();
+    }
+}
