@@ -2,6 +2,7 @@ package io.sluicemq.broker.notification;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.BrokerEvent.Kind;
@@ -9,6 +10,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.PublishDestination;
@@ -17,6 +19,7 @@ import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -27,16 +30,16 @@ import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.vhost.TopologyEvents;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Adds event messages to the queues that are bound to the event exchanges. It bypasses admission control: a queue
- * that has no capacity loses the event, so an event never blocks its cause. May be called on any loop.
+ * Adds event messages to the queues that are bound to the event exchanges. Each copy is admitted separately, and
+ * a queue that has no capacity loses it, so an event never blocks its cause. May be called on any loop.
  */
 public final class EventPublisher implements EventSource.Subscribers {
 
@@ -120,9 +123,9 @@ public final class EventPublisher implements EventSource.Subscribers {
             } else if (!PublishDestination.fits(key) || !inFlight.tryAcquire()) {
                 here.counters.increment(Counter.EVENTS_DROPPED);
             } else if (target.home() == here) {
-                here.loop.execute(() -> enqueue(target, message)); // the cause may be an operation of this queue
+                here.loop.execute(() -> submit(host, target, message)); // the cause may be an operation of this queue
             } else {
-                target.run(here.loop, () -> enqueue(target, message));
+                target.run(here.loop, () -> submit(host, target, message));
             }
         }
     }
@@ -139,18 +142,51 @@ public final class EventPublisher implements EventSource.Subscribers {
     }
 
     /** Drops the new message rather than the oldest, because the queue may also hold messages of producers. */
-    private void enqueue(QueueProxy target, Message message) {
+    private void submit(VirtualHost host, QueueProxy target, Message message) {
         inFlight.release(1);
         LoopContext here = target.home();
         CapacityAccount account = target.queue().account();
-        boolean limited = account.isLimited();
-        boolean fits = target.queue().gauges().ready() < MAX_BACKLOG
-                && !(account.parent() instanceof CapacityAccount host && !host.canEverFit(
-                        HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))
-                && (!limited || account.reserve(here.loop, message.sizeBytes(), 1, null, Set.of()) == null);
-        here.counters.increment(fits ? Counter.EVENTS_PUBLISHED : Counter.EVENTS_DROPPED);
-        if (fits) {
-            target.enqueue(here, message.withBodyOf(message), BrokerJournal.NONE, 0, limited, null, null);
+        if (target.queue().gauges().ready() >= MAX_BACKLOG
+                || (account.parent() instanceof CapacityAccount total && !total.canEverFit(
+                        HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))) {
+            here.counters.increment(Counter.EVENTS_DROPPED);
+        } else {
+            host.queueHost(here.loop.index()).admission().submit(new EventRequest(target, message.withBodyOf(message)), this);
+        }
+    }
+
+    private static final class EventRequest extends MessageAdmissionRequest {
+        private final LoopContext here;
+
+        EventRequest(QueueProxy target, Message message) {
+            super(target.home().counters, message, new QueueProxy[] {target}, null);
+            this.here = target.home();
+        }
+
+        @Override
+        protected @Nullable Producer producer() {
+            return null;
+        }
+
+        @Override
+        protected void onCancelled() {
+            throw new IllegalStateException("an event never waits");
+        }
+
+        @Override
+        protected boolean declines(AddressFullPolicy policy) {
+            return true;
+        }
+
+        @Override
+        protected void onAdmitted() {
+            here.counters.increment(Counter.EVENTS_PUBLISHED);
+            targets()[0].enqueue(here, message(), BrokerJournal.NONE, 0, isReserved(0), null, null);
+        }
+
+        @Override
+        protected void onRejected(BrokerError error) {
+            here.counters.increment(Counter.EVENTS_DROPPED);
         }
     }
 
