@@ -125,6 +125,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
     /** Precedes the exchange, so that the default exchange leaves the choice of the anycast queue to the address. */
     private void routeScope(RoutingTable<Q> table, List<Divert> diverts, String name, AddressScope scope) {
         if (scope == AddressScope.RETAINED && table.queue(ServiceNames.RETAINED_QUEUE) instanceof Q retained) {
+            targets.arriveBy(name);
             targets.add(retained);
             endStep("", ServiceNames.RETAINED_QUEUE);
         }

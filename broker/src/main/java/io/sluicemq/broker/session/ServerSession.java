@@ -377,6 +377,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Releases the quotas and the client ID last, once consumers are cancelled and owned queues deleted. */
     private void finishClose(Callback<@Nullable Void> callback) {
         if (detached) {
+            host.placement().leave();
             callback.onSuccess(null);
             return;
         }

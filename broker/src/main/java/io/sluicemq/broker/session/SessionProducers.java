@@ -252,13 +252,6 @@ public final class SessionProducers
         requests.submit(message, completion, producer);
     }
 
-    /** Publishes to a queue of the broker itself, without routing. */
-    void publishTo(QueueProxy queue, Message message, Completion completion) {
-        RoutingResult route = RoutingResult.of(queue);
-        alarm.onPublish(route, message.durable());
-        publisher.publish(new RoutedPublish(message, route, null, completion, null));
-    }
-
     @Override
     public void onBlockedPublishDropped() {
         context.counters.increment(Counter.DROPPED_WHILE_BLOCKED);

@@ -23,15 +23,25 @@ import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.store.sim.BackgroundJournal;
+import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.sim.ManualWorkerScheduler;
+import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoopGroup;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
+import java.util.random.RandomGenerator;
 
 /** The real broker with one protocol, on manually driven loops and with a simulated disk. */
 public final class InMemoryBroker implements AutoCloseable {
@@ -49,21 +59,77 @@ public final class InMemoryBroker implements AutoCloseable {
             "1", Set.of("/"), 16, 4096, Duration.ofMinutes(1), HANDSHAKE_TIMEOUT, MAX_MESSAGE_BYTES, 1 << 20, 100, true,
             _ -> null);
 
-    private final ManualLoopGroup loops = new ManualLoopGroup(2);
+    private static final JournalOptions JOURNAL = JournalOptions.defaults()
+            .withSegmentBytes(256 << 10)
+            .withBuffers(256, 32 << 10)
+            .withReads(1, 64, 1 << 20, 4 << 10);
+
     private final List<Connection> connections = new ArrayList<>();
-    private final BrokerEngine engine;
-    private final Protocol protocol;
+    private final Map<String, UserPrincipal> users = new HashMap<>();
+    private final SimulatedDisk disk = new SimulatedDisk();
+    private final ProtocolProvider provider;
+    private final BrokerConfig config;
+    private ManualLoopGroup loops = new ManualLoopGroup(2);
+    private ManualWorkerScheduler workers;
+    private BrokerEngine engine;
+    private Protocol protocol;
 
     public InMemoryBroker(ProtocolProvider provider) {
-        BrokerConfig config = new BrokerConfig(List.of("/"), 64 << 20)
+        this(provider, UnaryOperator.identity());
+    }
+
+    public InMemoryBroker(ProtocolProvider provider, UnaryOperator<BrokerConfig> settings) {
+        this.provider = provider;
+        this.config = settings.apply(new BrokerConfig(List.of("/"), 64 << 20)
                 .withAddressSettings(new AddressSettings(List.of(AddressRule.of(SMALL_QUEUE)
                         .with(MAX_SIZE_MESSAGES, 1L)
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))))
                 .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT.toMillis())
-                .withFormats(List.of(provider.format()));
-        engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)),
-                BackgroundJournal.open(loops, RecoveredBrokerState::open));
+                .withUsers(users::get)
+                .withFormats(List.of(provider.format())));
+        start();
+    }
+
+    private void start() {
+        workers = new ManualWorkerScheduler(loops::nanoTime);
+        try {
+            RecoveredBrokerState store = RecoveredBrokerState.open(disk, JOURNAL, workers);
+            engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)), store, _ -> {});
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
         protocol = provider.create(new ProtocolContext(engine, new OnePassword(), SETTINGS));
+        settle();
+    }
+
+    /** Loses the connections and the unsynced data, and restarts. */
+    public void crash() {
+        disk.crash(new SplittableRandom(1), SimulatedDisk.Loss.ALL);
+        connections.clear();
+        long nanos = loops.nanoTime();
+        loops = new ManualLoopGroup(2);
+        loops.passTime(nanos - loops.nanoTime());
+        start();
+    }
+
+    public void fillDisk() {
+        disk.setCapacityBytes(disk.usedBytes());
+    }
+
+    public BrokerEngine engine() {
+        return engine;
+    }
+
+    public UserPrincipal user(String name) {
+        return users.computeIfAbsent(name, _ -> UserPrincipal.named(name, UserAccess.ALL));
+    }
+
+    /** Runs some iterations of the loops and the journal in a random order. */
+    public void step(RandomGenerator random, int steps) {
+        for (int i = 0; i < steps; i++) {
+            loops.get(random.nextInt(loops.size())).runIteration();
+            workers.step(random);
+        }
     }
 
     /** Connections alternate between the loops. */
@@ -82,7 +148,7 @@ public final class InMemoryBroker implements AutoCloseable {
         boolean progress;
         do {
             loops.runAll();
-            progress = false;
+            progress = workers.runAll();
             for (Connection connection : connections) {
                 progress |= connection.flush();
             }
@@ -117,12 +183,12 @@ public final class InMemoryBroker implements AutoCloseable {
                 && left.unsettledMessages() == 0 && (left.messageBytes() == 0 || left.readyMessages() > 0);
     }
 
-    /** The client's end of a connection whose frames start with their length as a 32-bit integer. */
+    /** The client's end of a connection. */
     public final class Connection {
         private final FakeTransportConnection wire;
         private final ProtocolEngine server;
         private final List<byte[]> sent = new ArrayList<>();
-        private final List<byte[]> received = new ArrayList<>();
+        private final ByteArrayOutputStream received = new ByteArrayOutputStream();
         private boolean dropped;
 
         private Connection(FakeTransportConnection wire) {
@@ -150,10 +216,20 @@ public final class InMemoryBroker implements AutoCloseable {
             return List.copyOf(sent);
         }
 
-        /** Returns the broker's frames since the last call, without their lengths. */
+        /** Returns the broker's output since the last call. */
+        public byte[] takeBytes() {
+            byte[] bytes = received.toByteArray();
+            received.reset();
+            return bytes;
+        }
+
+        /** Like {@link #takeBytes}, for frames that start with their length as a 32-bit integer, which it removes. */
         public List<byte[]> takeFrames() {
-            List<byte[]> frames = List.copyOf(received);
-            received.clear();
+            List<byte[]> frames = new ArrayList<>();
+            for (ByteBuffer output = ByteBuffer.wrap(takeBytes()); output.hasRemaining();) {
+                frames.add(new byte[output.getInt()]);
+                output.get(frames.getLast());
+            }
             return frames;
         }
 
@@ -175,23 +251,19 @@ public final class InMemoryBroker implements AutoCloseable {
             if (dropped) {
                 return false;
             }
-            ByteBuffer output = ByteBuffer.wrap(wire.writtenBytes());
-            while (output.hasRemaining()) {
-                byte[] frame = new byte[output.getInt()];
-                output.get(frame);
-                received.add(frame);
-            }
+            byte[] output = wire.writtenBytes();
+            received.writeBytes(output);
             if (wire.ended()) {
                 dropped = true;
                 wire.loop().run(server::closed);
-            } else if (output.capacity() > 0) {
+            } else if (output.length > 0) {
                 wire.loop().run(server::flushed);
             }
-            return dropped || output.capacity() > 0;
+            return dropped || output.length > 0;
         }
     }
 
-    private static final class OnePassword implements Authenticator {
+    private final class OnePassword implements Authenticator {
         @Override
         public List<String> mechanisms(Peer peer) {
             return List.of("PLAIN");
@@ -202,7 +274,7 @@ public final class InMemoryBroker implements AutoCloseable {
             return (response, reply) -> loop.execute(() -> {
                 String[] fields = new String(response, UTF_8).split("\0");
                 if (fields.length == 3 && fields[2].equals(PASSWORD)) {
-                    reply.onSuccess(new SaslStep.Success(UserPrincipal.named(fields[1], UserAccess.ALL), null));
+                    reply.onSuccess(new SaslStep.Success(user(fields[1]), null));
                 } else {
                     reply.onFailure(new BrokerError.LoginRefused("wrong password"));
                 }
