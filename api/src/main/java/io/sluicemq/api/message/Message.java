@@ -31,6 +31,7 @@ public sealed class Message {
 
     private static final AddressScope[] SCOPES = AddressScope.values();
     private static final int MAX_GROUP_LENGTH = 64;
+    private static final int STRING_BYTES = 48;
 
     private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
 
@@ -148,7 +149,7 @@ public sealed class Message {
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
-        copy.rare = new RareFields(List.of(), nodes, null);
+        copy.rare = new RareFields(List.of(), nodes, null, null);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
 
@@ -279,7 +280,7 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message arrivals(@Nullable ArrivalAddresses addresses) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics);
         return this;
     }
 
@@ -303,6 +304,20 @@ public sealed class Message {
         return rare.arrivals == null ? this : withBodyOf(this).arrivedBy(arrivalAddress(queueId));
     }
 
+    /** Changes {@link #memoryBytes}. */
+    public Message linkedTopics(@Nullable List<String> topics) {
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics);
+        return this;
+    }
+
+    /**
+     * Returns the exchange and the key of each linked topic that routing led the message to. The list is empty if the
+     * message reached only its own address, and null if no link has recorded it.
+     */
+    public @Nullable List<String> linkedTopics() {
+        return rare.linkedTopics;
+    }
+
     public Message scope(AddressScope value) {
         scope = (byte) value.ordinal();
         return this;
@@ -314,7 +329,7 @@ public sealed class Message {
     }
 
     public Message hiddenKeys(List<String> keys) {
-        rare = RareFields.of(keys, rare.path, rare.arrivals);
+        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics);
         return this;
     }
 
@@ -497,6 +512,9 @@ public sealed class Message {
 
     final int historyBytes() {
         int bytes = rare.arrivals == null ? 0 : rare.arrivals.memoryBytes();
+        if (rare.linkedTopics != null) {
+            bytes += (1 + rare.linkedTopics.size()) * STRING_BYTES + (int) length(rare.linkedTopics);
+        }
         for (int i = 0; i < deaths.size(); i++) {
             bytes += deaths.get(i).memoryBytes();
         }
@@ -504,11 +522,15 @@ public sealed class Message {
     }
 
     /** Fields that most messages lack share one reference, which keeps a message at 96 bytes. */
-    private record RareFields(List<String> hiddenKeys, List<String> path, @Nullable ArrivalAddresses arrivals) {
-        static final RareFields NONE = new RareFields(List.of(), List.of(), null);
+    private record RareFields(List<String> hiddenKeys, List<String> path, @Nullable ArrivalAddresses arrivals,
+            @Nullable List<String> linkedTopics) {
+        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null);
 
-        static RareFields of(List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals) {
-            return keys.isEmpty() && path.isEmpty() && arrivals == null ? NONE : new RareFields(keys, path, arrivals);
+        static RareFields of(
+                List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals, @Nullable List<String> topics) {
+            return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null
+                    ? NONE
+                    : new RareFields(keys, path, arrivals, topics);
         }
     }
 

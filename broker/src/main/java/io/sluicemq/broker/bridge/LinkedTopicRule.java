@@ -11,12 +11,14 @@ import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the linked topics that a message reaches: its own, and those behind exchange-to-exchange bindings, alternate
- * exchanges and diverts. A stored message does not record them, so it is routed again when it is forwarded.
+ * exchanges and diverts. The message records them, so that a later change of the routes does not affect it.
  */
 record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements BridgeQueueFilter.Rule {
 
@@ -27,7 +29,27 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
         return spec.mayCross(message)
                 && (spec.isForReplies() || spec.includes(message.exchange(), message.routingKey())
                         || !isDirect(message)
-                                && reached(message).anyMatch(topic -> spec.includes(topic.exchange, topic.key)));
+                                && routed(message).anyMatch(topic -> spec.includes(topic.exchange, topic.key)));
+    }
+
+    @Override
+    public void recordTopics(Message message) {
+        List<String> earlier = Objects.requireNonNullElse(message.linkedTopics(), List.of());
+        if (spec.isForReplies() || isDirect(message)) {
+            message.linkedTopics(earlier);
+        } else {
+            List<Topic> ofOtherLinks = decode(earlier).toList();
+            message.linkedTopics(encode(routed(message)
+                    .filter(topic -> spec.transfers(topic.exchange, topic.key) || ofOtherLinks.contains(topic))));
+        }
+    }
+
+    private static List<String> encode(Stream<Topic> topics) {
+        return topics.flatMap(topic -> Stream.of(topic.exchange, topic.key)).toList();
+    }
+
+    private static Stream<Topic> decode(List<String> names) {
+        return IntStream.range(0, names.size() / 2).mapToObj(i -> new Topic(names.get(2 * i), names.get(2 * i + 1)));
     }
 
     @Override
@@ -36,7 +58,7 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
             return null;
         }
         boolean own = spec.transfers(message.exchange(), message.routingKey());
-        if (spec.isForReplies() || own && isDirect(message)) {
+        if (spec.isForReplies() || own && List.of().equals(message.linkedTopics())) {
             return List.of();
         }
         List<Topic> topics = reached(message).filter(topic -> spec.transfers(topic.exchange, topic.key)).toList();
@@ -44,8 +66,7 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
             topics = formerTopic(message);
         }
         return topics.isEmpty() && !own
-                ? null
-                : topics.stream().flatMap(topic -> Stream.of(topic.exchange, topic.key)).toList();
+                ? null : encode(topics.stream());
     }
 
     @Override
@@ -68,7 +89,12 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
                 && table.routeStamp(exchange) != null && !host.rules().mayDivert(message);
     }
 
+    /** A message has no record if an earlier version stored it, or if it was queued before the link started. */
     private Stream<Topic> reached(Message message) {
+        return message.linkedTopics() instanceof List<String> recorded ? decode(recorded) : routed(message);
+    }
+
+    private Stream<Topic> routed(Message message) {
         RoutingTable<QueueProxy> table = host.table();
         return MessageRouter.trace(table, host.rules(), message, false).stream()
                 .flatMap(step -> step.exchanges().stream().map(exchange -> new Topic(exchange, step.key())))

@@ -113,6 +113,9 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                     && BindingFilter.anyAccepts(filters.get(target), message, targets.length)
                     && !crossesWith(target, matching, count)) {
                 matching[count++] = target;
+                if (target.queue().options().filter() instanceof BridgeQueueFilter link) {
+                    link.recordTopics(message);
+                }
             }
         }
         if (anycast != null) {

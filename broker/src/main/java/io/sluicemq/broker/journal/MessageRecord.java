@@ -47,7 +47,8 @@ import org.jspecify.annotations.Nullable;
  *  reason     1 rejected, 2 expired, 3 maxlen, 4 delivery_limit
  *  text       bytes(varint) UTF-8
  *  header     If the sign bit of headerBytes is set, extension flags (u8) and their fields precede the header, in the
- *             order of their bits. 1: {@link Message#publisherId} (i64); 2: arrivals
+ *             order of their bits. 1: {@link Message#publisherId} (i64); 2: arrivals;
+ *             8: {@link Message#linkedTopics}, as count(varint) text*
  *  body       the rest, bodyBytes long. If the sign bit of bodyBytes is set, the other bits are the length of a chunked
  *             body, and the rest is a copy of its first bytes and the ID (i64) of its {@link ChunkSequence}.
  * </pre>
@@ -81,7 +82,8 @@ public final class MessageRecord {
 
     private static final int PUBLISHER = 1;
     private static final int ARRIVALS = 2;
-    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS;
+    private static final int LINKED_TOPICS = 8;
+    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS | LINKED_TOPICS;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -132,6 +134,9 @@ public final class MessageRecord {
                 length += Long.BYTES + NumberCodec.varintBytes(index);
             }
         }
+        if (message.linkedTopics() instanceof List<String> topics) {
+            length += textsBytes(topics);
+        }
         int body = message.chunks() instanceof JournalBody
                 ? message.bodyPrefix().length + Long.BYTES
                 : message.bodyBytes();
@@ -140,7 +145,8 @@ public final class MessageRecord {
 
     private static int extensionFlags(Message message) {
         return (message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER)
-                | (message.arrivals() == null ? 0 : ARRIVALS);
+                | (message.arrivals() == null ? 0 : ARRIVALS)
+                | (message.linkedTopics() == null ? 0 : LINKED_TOPICS);
     }
 
     private static int extensionBytes(Message message) {
@@ -155,6 +161,9 @@ public final class MessageRecord {
         }
         if (message.arrivals() instanceof ArrivalAddresses arrivals) {
             putArrivals(target, arrivals);
+        }
+        if (message.linkedTopics() instanceof List<String> topics) {
+            putTexts(target, topics);
         }
     }
 
@@ -522,6 +531,7 @@ public final class MessageRecord {
         }
         long publisherId = (extensions & PUBLISHER) == 0 ? ConnectionIdentity.NO_CONNECTION : NumberCodec.readLong(p);
         ArrivalAddresses arrivals = (extensions & ARRIVALS) == 0 ? null : readArrivals(p);
+        List<String> linkedTopics = (extensions & LINKED_TOPICS) == 0 ? null : readTexts(p);
         byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
         if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
@@ -551,7 +561,7 @@ public final class MessageRecord {
             }
             message = message.deadLettered(exchange, routingKey, extraKeys, deaths);
         }
-        return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals);
+        return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals).linkedTopics(linkedTopics);
     }
 
     private static ArrivalAddresses readArrivals(ByteBuffer p) throws MalformedRecordException {

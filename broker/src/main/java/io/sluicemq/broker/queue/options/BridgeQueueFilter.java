@@ -14,6 +14,9 @@ public final class BridgeQueueFilter implements MessageFilter {
 
         boolean accepts(Message message);
 
+        /** Adds the link's topics to the {@link Message#linkedTopics} of a message that no queue holds yet. */
+        void recordTopics(Message message);
+
         /** Returns a stored message's {@link io.sluicemq.api.bridge.BridgeDelivery#topics}, or null if it must not be forwarded. */
         @Nullable
         List<String> topicsOf(Message message);
@@ -42,6 +45,13 @@ public final class BridgeQueueFilter implements MessageFilter {
     @Override
     public boolean matches(Message message) {
         return !(rule.get() instanceof Rule known) || known.accepts(message);
+    }
+
+    /** See {@link Rule#recordTopics}. */
+    public void recordTopics(Message message) {
+        if (rule.get() instanceof Rule known) {
+            known.recordTopics(message);
+        }
     }
 
     /** See {@link Rule#topicsOf}. */

@@ -240,25 +240,35 @@ class BridgedTopicsTest extends LinkedBrokers {
         b.awaitReady("orders", 0);
     }
 
-    @Test
-    void shouldKeepAMessageWhoseRouteWasRemovedUntilTheRouteReturns() throws Exception {
-        String divert = "diverts: [{name: copy, match: orders, targets: [{name: t, type: topic}]}]\n";
+    @ParameterizedTest
+    @CsvSource({"t, false", "t, true", "v, false", "v, true"})
+    void shouldCrossForTheTopicsThatAMessageReachedWhenItWasPublished(String laterTarget, boolean restarts)
+            throws Exception {
+        String divert = "diverts: [{name: copy, match: orders, targets: [{name: %s, type: topic}%s]}]\n";
         Node b = start("b", "");
-        Subscriber subscriber = subscribe(b, TOPICS, "t");
-        String keys = "forward: always, topics: [t]";
+        Subscriber first = subscribe(b, TOPICS, "t");
+        Subscriber second = subscribe(b, TOPICS, "u");
+        Subscriber other = subscribe(b, TOPICS, "v");
+        String keys = "forward: always, topics: [t, u, v]";
         String down = entry("bridges", b.port(), keys + ", remote-virtual-host: missing");
-        Node a = start("a", divert + down).declare("orders");
-        awaitRouted(a, TOPICS, "t", true);
+        Node a = start("a", divert.formatted("t", ", {name: u, type: topic}") + down).declare("orders");
+        for (String topic : List.of("t", "u", "v")) {
+            awaitRouted(a, TOPICS, topic, true);
+        }
         publish(a, "", "orders", 1);
-        publish(a, TOPICS, "t", 2);
 
-        a.reload(down);
-        a.reload(entry("bridges", b.port(), keys));
-        awaitNumbers(subscriber, 2);
-        a.reload(divert + down);
-        a.reload(divert + entry("bridges", b.port(), keys));
+        String changed = divert.formatted(laterTarget, "");
+        a.reload(changed + down);
+        if (restarts) {
+            a.broker.close();
+            a = start("a", changed + down);
+        }
+        a.reload(changed + entry("bridges", b.port(), keys));
 
-        awaitNumbers(subscriber, 2, 1);
+        awaitNumbers(first, 1);
+        awaitNumbers(second, 1);
+        publish(a, TOPICS, "v", 2);
+        awaitNumbers(other, 2);
     }
 
     @Test
