@@ -131,7 +131,6 @@ class ArchitectureTest {
         // The proxy uses it for a linked broker's messages, which arrive through its enqueue method.
         ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.CommitTask", proxy)
                 .check(ProductionCode.CLASSES);
-        // An event must not wait at a gate, so its publisher reserves the capacity itself (decision 0159).
         ArchitectureRules.onlyFrom(proxy, "enqueue",
                 broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher",
                 broker + "notification.EventPublisher")

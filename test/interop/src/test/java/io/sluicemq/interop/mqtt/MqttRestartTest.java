@@ -77,6 +77,24 @@ class MqttRestartTest {
         }
     }
 
+    @Test
+    void shouldNotRetainAMessageThatALengthLimitRejects() throws Exception {
+        try (SluiceMQ broker = startSmall(data);
+                Connection amqp = connectAmqp(broker);
+                RawMqttClient publisher = connect(broker, "p", null, false)) {
+            Channel channel = amqp.createChannel();
+            channel.queueDeclare("limited", true, false, false, Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+            channel.queueBind("limited", "amq.topic", "t");
+            assertThat(publisher.send("t", 3, "first")).isZero();
+            assertThat(publisher.send("t", 3, "second")).isEqualTo(0x97);
+        }
+        try (SluiceMQ broker = startSmall(data);
+                RawMqttClient subscriber = connect(broker, "s", null, false)) {
+            subscriber.subscribe("t", 0, "");
+            MqttTest.expect(subscriber, "first", 1);
+        }
+    }
+
     private static SluiceMQ startSmall(Path directory) {
         return SluiceMQ.builder().port(0).data(directory).storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20).start();
     }

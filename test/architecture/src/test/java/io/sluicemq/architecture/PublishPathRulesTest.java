@@ -1,0 +1,58 @@
+package io.sluicemq.architecture;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.tngtech.archunit.core.domain.JavaAccess;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Whatever the broker publishes for a client has a user and a route, and passes admission control. */
+class PublishPathRulesTest {
+    private static final String BROKER = "io.sluicemq.broker.";
+
+    /** Returns the core's uses of a member by other classes, as {@code Class.method}. */
+    private static List<String> usersOf(String owner, String member) {
+        return ProductionCode.CLASSES.get(owner).getAccessesToSelf().stream()
+                .filter(access -> access.getTarget().getName().equals(member))
+                .map(JavaAccess::getOrigin)
+                .filter(origin -> origin.getFullName().startsWith(BROKER) && !origin.getOwner().getName().equals(owner))
+                .map(origin -> origin.getOwner().getSimpleName() + "." + origin.getName())
+                .toList();
+    }
+
+    /** The one user with all permissions owns queues, and has no session. */
+    @Test
+    void shouldPublishWithThePermissionsOfARealUser() {
+        assertThat(usersOf("io.sluicemq.api.auth.UserAccess", "ALL")).containsOnly("BrokerQueueOwner.<clinit>");
+        assertThat(usersOf("io.sluicemq.api.auth.UserPrincipal", "named")).containsOnly("BrokerQueueOwner.<clinit>");
+        assertThat(usersOf(BROKER + "session.SessionRegistry", "openDetached")).containsOnly("WillPublisher.<init>");
+    }
+
+    /** A link and an operator name a queue, and check the permission for it themselves. */
+    @Test
+    void shouldStartEveryPublishWithAnAuthorizedRoute() {
+        assertThat(usersOf(BROKER + "session.RoutedPublish", "<init>"))
+                .containsOnly("SessionProducers.publish", "SessionProducers.publishRouted", "Request.store");
+        assertThat(usersOf(BROKER + "session.SessionProducers", "publishRouted")).isEmpty();
+        ArchitectureRules.onlyFrom(BROKER + "bridge.BridgeSession$Producers", "publishRouted", BROKER + "bridge.StreamReceiver")
+                .check(ProductionCode.CLASSES);
+        assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
+                .containsOnly("MessageOperation.publish", "MessageOperation.retry");
+    }
+
+    @Test
+    void shouldEnqueueOnlyWhatAdmissionControlHasAdmitted() {
+        assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueue"))
+                .containsOnly("PublishHandler.enqueue", "DeadLetterRequest.enqueue", "EventRequest.onAdmitted");
+        assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueuePromised")).containsOnly("DeadLetterRequest.enqueue");
+        assertThat(usersOf(BROKER + "capacity.CapacityAccount", "reserve"))
+                .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryAtOnce");
+    }
+
+    @Test
+    void shouldGiveProtocolsNoSecondWayToRetainAMessage() {
+        assertThat(ProductionCode.CLASSES.get("io.sluicemq.api.session.RetainedMessages").getMethods()).isNotEmpty()
+                .flatMap(method -> method.getRawParameterTypes())
+                .noneMatch(type -> type.getSimpleName().equals("Message"));
+    }
+}
