@@ -2,6 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardUnavailableException;

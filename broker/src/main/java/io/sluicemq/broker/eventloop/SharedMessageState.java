@@ -15,28 +15,32 @@ public final class SharedMessageState extends RefCount implements RetainedTopics
 
     private record PagedRecord(long position, int payloadBytes) {}
 
-    private final QueueProxy[] targets;
+    /** Null once taken. The race is benign, as for {@link #paged}. */
+    private QueueProxy @Nullable [] recipients;
     /** The race on this field is benign: the value is immutable, and a loop that misses it writes another record. */
     private @Nullable PagedRecord paged;
 
     public SharedMessageState(QueueProxy[] targets) {
         super(targets.length);
-        this.targets = targets;
+        this.recipients = targets;
     }
 
     @Override
-    public Stream<String> queueNames() {
-        return Arrays.stream(targets).map(target -> target.queue().name());
+    public Stream<String> takeQueueNames() {
+        QueueProxy[] targets = recipients;
+        recipients = null;
+        return targets == null ? Stream.empty() : Arrays.stream(targets).map(target -> target.queue().name());
     }
 
     /** Like {@link BrokerJournal#pageOut(Message, long, boolean)}, but reuses the record of another queue. */
     public long pageOut(Message message, long queueId, boolean retries, BrokerJournal journal) {
+        QueueProxy[] targets = recipients;
         PagedRecord known = paged;
-        if (known != null && journal.tryRetainPaged(known.position, known.payloadBytes, targets.length)) {
+        if (targets != null && known != null && journal.tryRetainPaged(known.position, known.payloadBytes, targets.length)) {
             return known.position;
         }
         // A shared record lists all queues for compaction, which would inflate a small message that only one pages out.
-        if (count() == 1 || message.chunks() instanceof JournalBody
+        if (targets == null || count() == 1 || message.chunks() instanceof JournalBody
                 || targets.length > Math.min(MessageRecord.MAX_QUEUES, message.sizeBytes() / Long.BYTES)) {
             return journal.pageOut(message, queueId, retries);
         }

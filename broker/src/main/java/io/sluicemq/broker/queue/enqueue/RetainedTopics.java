@@ -38,7 +38,8 @@ public final class RetainedTopics {
 
     /** The queues that share a message. */
     public interface Recipients {
-        Stream<String> queueNames();
+        /** Forgets the queues, because a retained message would keep them on the heap after their deletion. */
+        Stream<String> takeQueueNames();
     }
 
     private record Watch(String queue, String topic) {}
@@ -107,10 +108,11 @@ public final class RetainedTopics {
         // The index does not notice at once that a message has expired and released its capacity.
         int bytes = message.ttlMillis() == Message.NO_TTL ? message.sizeBytes() : 0;
         sizes.publish(message.bodyBytes() == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, bytes));
-        if (cursors.isEmpty() || !(message.holders() instanceof Recipients recipients)) {
+        Stream<String> queues = message.holders() instanceof Recipients all ? all.takeQueueNames() : Stream.empty();
+        if (cursors.isEmpty()) {
             return false;
         }
-        List<Cursor> affected = recipients.queueNames()
+        List<Cursor> affected = queues
                 .flatMap(name -> Stream.of(new Watch(name, topic), new Watch(name, ANY_WILDCARD)))
                 .flatMap(watch -> cursors.getOrDefault(watch, Set.of()).stream())
                 .filter(cursor -> cursor.needs(topic))

@@ -13,6 +13,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A retained message and its live copies are one publish (MQTT 5.0 §3.3.1.3). */
 class RetainedPublishTest extends MqttFixture {
@@ -47,19 +48,21 @@ class RetainedPublishTest extends MqttFixture {
         assertThat(publisher.receive()).hasSameSizeAs(texts).containsOnly("PUBACK 00");
     }
 
-    @Test
-    void shouldStoreOnlyTheRetainedCopyOfQos0() {
+    @ParameterizedTest
+    @ValueSource(ints = {1, 300_000})
+    void shouldStoreOnlyTheRetainedCopyOfQos0(int bytes) {
+        String text = "x".repeat(bytes);
         MqttWireClient offline = connect("offline");
         offline.subscribe("t");
         offline.connection.drop();
         connect("online").subscribe("t");
 
-        connect("p").publish("t", RETAIN, "kept");
+        connect("p").publish("t", RETAIN, text);
         assertThat(broker.counters().readyMessages()).isOne();
         broker.crash();
 
         assertThat(broker.counters().readyMessages()).isOne();
-        assertThat(retained("t")).containsExactly("retained t=kept");
+        assertThat(retained("t")).containsExactly("retained t=" + text);
     }
 
     @Test

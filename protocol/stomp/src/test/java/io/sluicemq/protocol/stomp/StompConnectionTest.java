@@ -147,7 +147,7 @@ class StompConnectionTest {
         assertThat(connect().send(SEND + "||a", SEND + "|persistent:true|receipt:r||b")).containsExactly("RECEIPT r");
         broker.crash();
 
-        assertThat(connect().send(SUBSCRIBE)).containsExactly("b");
+        assertThat(connect().send(SUBSCRIBE + "|ack:client")).containsExactly("b");
     }
 
     /** "Heart-beating" */
