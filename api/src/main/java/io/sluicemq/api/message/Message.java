@@ -527,7 +527,8 @@ public sealed class Message {
         static final RareFields NONE = new RareFields(List.of(), List.of(), null, null);
 
         static RareFields of(
-                List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals, @Nullable List<String> topics) {
+                List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals,
+                @Nullable List<String> topics) {
             return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null
                     ? NONE
                     : new RareFields(keys, path, arrivals, topics);

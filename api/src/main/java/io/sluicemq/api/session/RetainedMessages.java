@@ -1,5 +1,6 @@
 package io.sluicemq.api.session;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.AddressScope;
@@ -31,8 +32,8 @@ public interface RetainedMessages {
         boolean follows(Delivery delivery);
 
         /**
-         * Reads the next messages; there are none if the user may not subscribe. Fails with {@link
-         * BrokerError.LimitReached} if topology memory could not keep a replaced message.
+         * Reads the next messages; there are none if the user may not subscribe. Fails with 
+         * {@link BrokerError.LimitReached} if topology memory could not keep a replaced message.
          */
         void read(Callback<Batch> callback);
 

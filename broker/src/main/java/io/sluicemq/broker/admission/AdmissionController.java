@@ -65,7 +65,7 @@ public final class AdmissionController {
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
- RoutingView host, Loop loop, LoopCounters counters, LoopMemoryTracker memory, Histogram blockedNanos,
+            RoutingView host, Loop loop, LoopCounters counters, LoopMemoryTracker memory, Histogram blockedNanos,
             ConnectionIdentity client, boolean internal) {
         this.host = host;
         this.loop = loop;

@@ -11,7 +11,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopCounters;
-import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
@@ -50,7 +50,9 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     }
 
     private @Nullable RetainedTopics retained() {
-        return routed.length > 0 && routedMessages().getFirst().scope() == AddressScope.RETAINED ? routed[0].queue().retained() : null;
+        return routed.length > 0 && routedMessages().getFirst().scope() == AddressScope.RETAINED
+                ? routed[0].queue().retained()
+                : null;
     }
 
     @Override
@@ -67,7 +69,8 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
             Message probe = RouteProbe.of(AddressOperations.TOPIC_EXCHANGE, routedMessages().getFirst().routingKey());
             List<QueueProxy> added = MessageRouter.trace(host.table(), host.rules(), probe, false).stream()
                     .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
-                    .filter(each -> SessionQueues.isSubscription(each.queue().name()) && !known.contains(each)).toList();
+                    .filter(each -> SessionQueues.isSubscription(each.queue().name()) && !known.contains(each))
+                    .toList();
             routed = Stream.concat(Stream.of(routed), added.stream()).toArray(QueueProxy[]::new);
             addTargets(added);
         }

@@ -38,7 +38,8 @@ public record MulticastAccounts(@Nullable CapacityAccount own, Map<Queue, @Nulla
         }
         CapacityAccount own = host.multicastAccount(message.exchange(), message.routingKey());
         // No consumer would release the capacity that a retained copy used in its topic.
-        QueueProxy retained = message.scope() == AddressScope.RETAINED ? host.table().queue(ServiceNames.RETAINED_QUEUE) : null;
+        QueueProxy retained =
+                message.scope() == AddressScope.RETAINED ? host.table().queue(ServiceNames.RETAINED_QUEUE) : null;
         if (!host.rules().mayDivert(message) && (retained == null || own == null)) {
             return of(own);
         }

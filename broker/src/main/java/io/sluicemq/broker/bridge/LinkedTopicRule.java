@@ -66,7 +66,8 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
             topics = formerTopic(message);
         }
         return topics.isEmpty() && !own
-                ? null : encode(topics.stream());
+                ? null
+                : encode(topics.stream());
     }
 
     @Override

@@ -82,7 +82,7 @@ public final class DeadLetterPublisher {
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
- host, context.loop, context.counters, context.memory, context.metrics.blockedNanos,
+                host, context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
     }
 
@@ -345,7 +345,7 @@ public final class DeadLetterPublisher {
             Message message = message();
             long position = BrokerJournal.NONE;
             int share = 0;
-            if (route.isJournaled(message.durable()) && context.journal() != null) {
+            if (route.isJournaled(message.durable())) {
                 position = context.journal().append(message, route.journaledIds(message.durable()), source.removal());
                 if (position == BrokerJournal.NONE) {
                     return false;

@@ -24,7 +24,9 @@ record SourceMessage(
     /** Returns what makes the record of its copy remove it from its queue atomically; null if it has no record. */
     @Nullable
     StreamSequence removal() {
-        return position == BrokerJournal.NONE ? null : new StreamSequence(queue.id(), queue.persistence().deadLetterPosition(position));
+        return position == BrokerJournal.NONE
+                ? null
+                : new StreamSequence(queue.id(), queue.persistence().deadLetterPosition(position));
     }
 
     SourceMessage uncharged() {

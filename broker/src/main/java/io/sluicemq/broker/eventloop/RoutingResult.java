@@ -6,7 +6,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;

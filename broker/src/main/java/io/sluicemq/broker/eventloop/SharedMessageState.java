@@ -5,7 +5,7 @@ import io.sluicemq.base.RefCount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MessageRecord;
-import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import java.util.Arrays;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +36,8 @@ public final class SharedMessageState extends RefCount implements RetainedTopics
     public long pageOut(Message message, long queueId, boolean retries, BrokerJournal journal) {
         QueueProxy[] targets = recipients;
         PagedRecord known = paged;
-        if (targets != null && known != null && journal.tryRetainPaged(known.position, known.payloadBytes, targets.length)) {
+        if (targets != null && known != null
+                && journal.tryRetainPaged(known.position, known.payloadBytes, targets.length)) {
             return known.position;
         }
         // A shared record lists all queues for compaction, which would inflate a small message that only one pages out.

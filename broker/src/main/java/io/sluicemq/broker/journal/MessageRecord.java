@@ -561,7 +561,8 @@ public final class MessageRecord {
             }
             message = message.deadLettered(exchange, routingKey, extraKeys, deaths);
         }
-        return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals).linkedTopics(linkedTopics);
+        return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals)
+                .linkedTopics(linkedTopics);
     }
 
     private static ArrivalAddresses readArrivals(ByteBuffer p) throws MalformedRecordException {

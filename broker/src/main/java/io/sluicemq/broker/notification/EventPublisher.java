@@ -151,7 +151,8 @@ public final class EventPublisher implements EventSource.Subscribers {
                         HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))) {
             here.counters.increment(Counter.EVENTS_DROPPED);
         } else {
-            host.queueHost(here.loop.index()).admission().submit(new EventRequest(target, message.withBodyOf(message)), this);
+            host.queueHost(here.loop.index()).admission().submit(new EventRequest(target, message.withBodyOf(message)),
+                    this);
         }
     }
 

@@ -28,7 +28,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
-import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -102,7 +102,8 @@ final class PublishHandler {
 
     /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
     private @Nullable BrokerError refusalOf(RoutedPublish publish, Producer producer) {
-        if (publish.message().scope() == AddressScope.RETAINED && publish.route().retained() instanceof RetainedTopics topics
+        if (publish.message().scope() == AddressScope.RETAINED
+                && publish.route().retained() instanceof RetainedTopics topics
                 && topics.checkCapacity(publish.message()) instanceof BrokerError error) {
             return error;
         }
@@ -292,7 +293,7 @@ final class PublishHandler {
         Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
         long[] queueIds = publish.route().journaledIds(publish.message().durable());
-        long position = context.requireJournal().append(publish.message(), queueIds, sequence);
+        long position = context.journal().append(publish.message(), queueIds, sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
             context.journal().await(position, completion);

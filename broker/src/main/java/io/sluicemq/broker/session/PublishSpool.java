@@ -495,7 +495,8 @@ final class PublishSpool {
         private boolean[] reservedTargets = {};
 
         private Request(Lane lane, Entry entry, RoutingResult route, @Nullable MulticastAccounts exchange) {
-            super(context.counters, Message.placeholder(0, entry.sizeBytes - Message.OVERHEAD_BYTES - entry.bodyBytes, entry.bodyBytes),
+            super(context.counters,
+                    Message.placeholder(0, entry.sizeBytes - Message.OVERHEAD_BYTES - entry.bodyBytes, entry.bodyBytes),
                     route.targets(), exchange);
             this.lane = lane;
             this.entry = entry;

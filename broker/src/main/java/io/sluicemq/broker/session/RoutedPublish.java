@@ -11,7 +11,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;

@@ -82,7 +82,7 @@ public final class SessionProducers
         this.listener = spec.listener();
         this.input = context.memory.input().open(host.name(), this);
         this.admission = new AdmissionController(
- host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
+                host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
         this.alarm = new SessionAlarmState(context, spec, session);
         this.publisher = new PublishHandler(this, context, registry.spoolReader);

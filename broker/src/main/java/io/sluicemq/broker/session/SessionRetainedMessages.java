@@ -8,7 +8,7 @@ import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.queue.enqueue.RetainedTopics;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
@@ -45,7 +45,7 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
         store.run(session.loop(), () -> topics.open(queue, bindingKey, from, cursor -> {
             LongConsumer start = backlogEnd -> {
                 cursor.start();
-                there.send(session.loop(), () -> callback.accept(new OpenSnapshot(this, store, cursor, backlogEnd)));
+                there.send(session.loop(), () -> callback.accept(new OpenSnapshot(this, store, bindingKey, cursor, backlogEnd)));
             };
             if (subscriber == null) {
                 start.accept(0);
@@ -61,7 +61,7 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
 
     /** @param backlogEnd the first sequence number in the subscription's queue that is newer than the snapshot */
     private record OpenSnapshot(
-            SessionRetainedMessages owner, QueueProxy store, RetainedTopics.Cursor cursor, long backlogEnd)
+            SessionRetainedMessages owner, QueueProxy store, String key, RetainedTopics.Cursor cursor, long backlogEnd)
             implements Snapshot {
         @Override
         public boolean hasBacklog() {
@@ -70,18 +70,19 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
 
         @Override
         public boolean follows(Delivery delivery) {
-            return delivery.origin() instanceof QueueEntry entry && entry.sequence < backlogEnd;
+            return delivery.origin() instanceof QueueEntry entry && entry.precedes(backlogEnd);
         }
 
         @Override
         public void read(Callback<Batch> callback) {
-            if (!owner.authorizer.mayReadTopics(cursor.key)) {
+            if (!owner.authorizer.mayReadTopics(key)) {
                 callback.onSuccess(new Batch(List.of(), null));
                 return;
             }
             // A message that another loop routed before the subscription existed may still be in flight.
             owner.session.runOn(store, callback, (queue, response) -> store.home().afterAllLoops(() -> cursor.read(
-                    Callback.of(batch -> response.done(queue.loop(), batch), error -> response.failed(queue.loop(), error)))));
+                    Callback.of(batch -> response.done(queue.loop(), batch),
+                            error -> response.failed(queue.loop(), error)))));
         }
 
         @Override

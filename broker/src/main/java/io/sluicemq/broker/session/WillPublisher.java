@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes one will in a session of its user and client ID, so that their present permissions apply. A will has no
- * connection on which it could wait, so it is deferred if its address stays full. Until then it counts as 
+ * connection on which it could wait, so it is deferred if its address stays full. Until then it counts as
  * connection memory. Owned by the home loop of the virtual host.
  */
 @LoopOwned
@@ -29,7 +29,8 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
 
     public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId) {
         super(host.home().loop);
-        session = registry.openDetached(new SessionSpec(host.name(), user, "will", "MQTT", "", clientId, false, this), host);
+        session = registry.openDetached(new SessionSpec(host.name(), user, "will", "MQTT", "", clientId, false, this),
+                host);
         session.producers().deferBlockedPublishes(MAX_BLOCKED);
     }
 

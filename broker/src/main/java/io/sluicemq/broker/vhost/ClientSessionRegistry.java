@@ -220,7 +220,8 @@ public final class ClientSessionRegistry {
         } else {
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
-                    ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED, encode(will.message()))
+                    ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
+                            encode(will.message()))
                     : closed);
         }
         if (session.successor instanceof Request next) {
@@ -255,7 +256,7 @@ public final class ClientSessionRegistry {
             Message message = MessageRecord.decode(
                     ByteBuffer.wrap(state.will().bytes()), host.config()::format, _ -> null);
             requireNonNull(wills).publish(user, state.clientId(),
- message.scope(state.willRetained() ? AddressScope.RETAINED : AddressScope.NONE));
+                    message.scope(state.willRetained() ? AddressScope.RETAINED : AddressScope.NONE));
         } catch (MalformedRecordException e) {
             host.home().counters.increment(Counter.DROPPED_WILLS);
         }

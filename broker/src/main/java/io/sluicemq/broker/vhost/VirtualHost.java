@@ -245,7 +245,7 @@ public final class VirtualHost implements RoutingView {
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
         // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
-        CapacityAccount parent = DeferralQueue.isName(queue.name()) 
+        CapacityAccount parent = DeferralQueue.isName(queue.name())
                 ? null
                 : account();
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));

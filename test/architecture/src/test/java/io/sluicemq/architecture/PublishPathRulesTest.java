@@ -34,7 +34,8 @@ class PublishPathRulesTest {
         assertThat(usersOf(BROKER + "session.RoutedPublish", "<init>"))
                 .containsOnly("SessionProducers.publish", "SessionProducers.publishRouted", "Request.store");
         assertThat(usersOf(BROKER + "session.SessionProducers", "publishRouted")).isEmpty();
-        ArchitectureRules.onlyFrom(BROKER + "bridge.BridgeSession$Producers", "publishRouted", BROKER + "bridge.StreamReceiver")
+        ArchitectureRules
+                .onlyFrom(BROKER + "bridge.BridgeSession$Producers", "publishRouted", BROKER + "bridge.StreamReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
                 .containsOnly("MessageOperation.publish", "MessageOperation.retry");
@@ -44,7 +45,8 @@ class PublishPathRulesTest {
     void shouldEnqueueOnlyWhatAdmissionControlHasAdmitted() {
         assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueue"))
                 .containsOnly("PublishHandler.enqueue", "DeadLetterRequest.enqueue", "EventRequest.onAdmitted");
-        assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueuePromised")).containsOnly("DeadLetterRequest.enqueue");
+        assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueuePromised"))
+                .containsOnly("DeadLetterRequest.enqueue");
         assertThat(usersOf(BROKER + "capacity.CapacityAccount", "reserve"))
                 .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryAtOnce");
     }

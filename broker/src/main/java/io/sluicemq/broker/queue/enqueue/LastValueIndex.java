@@ -58,7 +58,7 @@ public final class LastValueIndex {
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
     private Map<Object, Value> values;
     /** Null unless this is the queue of retained messages. */
-    public final @Nullable RetainedTopics retained;
+    public final @Nullable RetainedTopicIndex retained;
     /** The searches for retained messages that wait for the scan, or for the end of a back-off. */
     private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
 
@@ -70,7 +70,7 @@ public final class LastValueIndex {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
-        this.retained = SessionQueues.isRetained(queue.name()) ? new RetainedTopics(queue, pager, this) : null;
+        this.retained = SessionQueues.isRetained(queue.name()) ? new RetainedTopicIndex(queue, pager, this) : null;
         this.values = retained == null ? new HashMap<>() : retained.values;
     }
 

@@ -39,7 +39,7 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         this.callback = callback;
     }
 
-    void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopics.Cursor cursor) {
+    void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopicIndex.TopicCursor cursor) {
         long bytes = 0;
         int examined = 0;
         for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(cursor.from).entrySet()) {

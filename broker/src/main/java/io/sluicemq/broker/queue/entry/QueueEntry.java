@@ -268,6 +268,11 @@ public final class QueueEntry implements Delivery, Runnable {
         return queue.name();
     }
 
+    /** Returns whether the entry was enqueued before this sequence number of its level. May be called on any loop. */
+    public boolean precedes(long other) {
+        return sequence < other;
+    }
+
     @Override
     public String arrivalAddress() {
         return message().arrivalAddress(queue.id());

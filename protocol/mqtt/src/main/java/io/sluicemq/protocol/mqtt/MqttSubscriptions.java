@@ -376,7 +376,8 @@ final class MqttSubscriptions {
                 return SKIPPED;
             }
             interrupted = true;
-            if (this == own && retained.isIdle() && !delivery.acquiredBefore() && !deliveries.awaits(content.header())) {
+            if (this == own && retained.isIdle() && !delivery.acquiredBefore()
+                    && !deliveries.awaits(content.header())) {
                 deliveries.abandonAwaited(); // they would have preceded this one
             }
             connection.out(); // schedules the flush that releases the window, even if the message is held

@@ -35,7 +35,7 @@ class MqttConnectionTest extends MqttFixture {
             }
 
             assertThat(client.receive()).as("pieces of %d bytes", size).containsExactlyInAnyOrder(
-"CONNACK 00", "SUBACK 01", "PUBREC 00", "PUBCOMP 00", "PINGRESP", "c" + size + "/t=text");
+                    "CONNACK 00", "SUBACK 01", "PUBREC 00", "PUBCOMP 00", "PINGRESP", "c" + size + "/t=text");
             client.connection.drop();
         }
     }

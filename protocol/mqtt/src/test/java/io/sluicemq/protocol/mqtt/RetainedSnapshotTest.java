@@ -47,7 +47,8 @@ class RetainedSnapshotTest extends MqttFixture {
         assertThat(retained("z/#")).containsExactly("retained z/door=closed", "retained z/new=new");
 
         assertThat(subscriber.receiveAll()).hasSize(TOPICS - 4 + 6).doesNotHaveDuplicates().endsWith(
-                "retained z/door=locked", "retained z/gone=old", "z/door=open", "z/door=closed", "z/gone=", "z/new=new");
+                "retained z/door=locked", "retained z/gone=old", "z/door=open", "z/door=closed", "z/gone=",
+                "z/new=new");
         assertThat(broker.counters().readyMessages()).isEqualTo(TOPICS + 2);
     }
 

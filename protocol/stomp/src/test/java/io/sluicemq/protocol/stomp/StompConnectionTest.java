@@ -47,7 +47,7 @@ class StompConnectionTest {
             }
 
             assertThat(client.receive()).as("pieces of %d bytes", size).map(Frame::summary)
-.containsExactlyInAnyOrder("CONNECTED", "a\0b", "RECEIPT r");
+                    .containsExactlyInAnyOrder("CONNECTED", "a\0b", "RECEIPT r");
             client.connection.drop();
         }
     }

@@ -50,7 +50,8 @@ final class StompWireClient {
             int body = rest.indexOf("\n\n") + 2;
             List<String> lines = rest.substring(0, body - 2).lines().toList();
             Map<String, String> headers = new HashMap<>();
-            lines.stream().skip(1).map(line -> line.split(":", 2)).forEach(pair -> headers.putIfAbsent(pair[0], pair[1]));
+            lines.stream().skip(1).map(line -> line.split(":", 2))
+                    .forEach(pair -> headers.putIfAbsent(pair[0], pair[1]));
             int end = rest.indexOf(0, body + Integer.parseInt(headers.getOrDefault("content-length", "0")));
             frames.add(new Frame(lines.getFirst(), headers, rest.substring(body, end)));
             rest = rest.substring(end + 1).stripLeading();

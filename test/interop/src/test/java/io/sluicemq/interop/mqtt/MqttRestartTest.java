@@ -83,7 +83,8 @@ class MqttRestartTest {
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient publisher = connect(broker, "p", null, false)) {
             Channel channel = amqp.createChannel();
-            channel.queueDeclare("limited", true, false, false, Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+            channel.queueDeclare("limited", true, false, false,
+                    Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
             channel.queueBind("limited", "amq.topic", "t");
             assertThat(publisher.send("t", 3, "first")).isZero();
             assertThat(publisher.send("t", 3, "second")).isEqualTo(0x97);

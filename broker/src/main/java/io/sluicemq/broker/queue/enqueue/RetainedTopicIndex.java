@@ -9,6 +9,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -30,17 +31,11 @@ import org.jspecify.annotations.Nullable;
  * empty message deletes its topic, and stays while the topic has pins, so that recovery does not restore them.
  */
 @LoopOwned
-public final class RetainedTopics {
+public final class RetainedTopicIndex implements RetainedTopics {
     /** The heap size of a topic or a pin, without the name. */
     private static final int ENTRY_BYTES = 192;
 
     private static final String ANY_WILDCARD = "#";
-
-    /** The queues that share a message. */
-    public interface Recipients {
-        /** Forgets the queues, because a retained message would keep them on the heap after their deletion. */
-        Stream<String> takeQueueNames();
-    }
 
     private record Watch(String queue, String topic) {}
 
@@ -52,14 +47,14 @@ public final class RetainedTopics {
     private final QueueState queue;
     private final QueuePager pager;
     private final LastValueIndex index;
-    private final Map<Watch, Set<Cursor>> cursors = new HashMap<>(0);
+    private final Map<Watch, Set<TopicCursor>> cursors = new HashMap<>(0);
     private final Map<String, Integer> pinCounts = new HashMap<>(0);
 
     /** The bytes that a replacement releases, for each topic that has a message. Producers' loops read it. */
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
             new SnapshotRef<>(io.vavr.collection.HashMap.empty());
 
-    RetainedTopics(QueueState queue, QueuePager pager, LastValueIndex index) {
+    RetainedTopicIndex(QueueState queue, QueuePager pager, LastValueIndex index) {
         this.queue = queue;
         this.pager = pager;
         this.index = index;
@@ -77,20 +72,20 @@ public final class RetainedTopics {
         long limit = memory().limit() - memory().limit() / reserveDivisor; // the rest is left for definitions
         return memory().used() < limit
                 ? null
-                : new BrokerError.LimitReached("bytes of topology memory", queue.name(), queue.account().virtualHost(), limit);
+                : new BrokerError.LimitReached("bytes of topology memory", queue.name(), queue.account().virtualHost(),
+                        limit);
     }
 
-    /** Returns why a message cannot be retained, or null. May be called on any loop. */
+    @Override
     public @Nullable BrokerError checkCapacity(Message message) {
         return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory(4);
     }
 
-    /**
-     * Returns whether a copy of a message may exceed the limit of the virtual host, because the message releases as much
-     * as it needs. Otherwise no client could change or delete the values that fill it. May be called on any loop.
-     */
+    @Override
     public boolean mayExceedLimit(String topic, Message message, boolean liveCopy) {
-        return message.bodyBytes() == 0 ? replacedBytes(topic) >= 0 : !liveCopy && replacedBytes(topic) >= message.sizeBytes();
+        return message.bodyBytes() == 0
+                ? replacedBytes(topic) >= 0
+                : !liveCopy && replacedBytes(topic) >= message.sizeBytes();
     }
 
     private int replacedBytes(String topic) {
@@ -112,7 +107,7 @@ public final class RetainedTopics {
         if (cursors.isEmpty()) {
             return false;
         }
-        List<Cursor> affected = queues
+        List<TopicCursor> affected = queues
                 .flatMap(name -> Stream.of(new Watch(name, topic), new Watch(name, ANY_WILDCARD)))
                 .flatMap(watch -> cursors.getOrDefault(watch, Set.of()).stream())
                 .filter(cursor -> cursor.needs(topic))
@@ -150,18 +145,17 @@ public final class RetainedTopics {
         pins.clear();
     }
 
-    /** Opens a snapshot for the queue of a subscriber, once the recovered messages are indexed. */
+    @Override
     public void open(String subscriber, String bindingKey, String from, Consumer<Cursor> callback) {
         index.whenIndexed(() -> {
-            Cursor cursor = new Cursor(subscriber, bindingKey, from);
+            TopicCursor cursor = new TopicCursor(subscriber, bindingKey, from);
             cursors.computeIfAbsent(cursor.watch, _ -> new LinkedHashSet<>(2)).add(cursor);
             callback.accept(cursor);
         });
     }
 
-    /** The unread part of a snapshot. */
-    public final class Cursor {
-        public final String key;
+    final class TopicCursor implements Cursor {
+        final String key;
 
         /** The start of all matching topics. The key "a.#" also matches "a", so it omits the dot. */
         final String prefix;
@@ -173,17 +167,14 @@ public final class RetainedTopics {
         private Set<String> inBacklog = Set.of();
         private @Nullable BrokerError failure;
 
-        private Cursor(String subscriber, String key, String from) {
+        private TopicCursor(String subscriber, String key, String from) {
             this.key = key;
             this.prefix = key.replaceFirst("(?s)(^|\\.)[*#](\\..*)?\\z", "");
             this.from = from.isEmpty() ? prefix : from;
             this.watch = new Watch(subscriber, prefix.equals(key) ? key : ANY_WILDCARD);
         }
 
-        /**
-         * Call when the end of the subscriber's backlog is known. The snapshot omits the topics that have changed
-         * meanwhile, because an earlier subscription may deliver their newer messages ahead of it.
-         */
+        @Override
         public void start() {
             inBacklog = Set.copyOf(pins.keySet());
         }
@@ -201,6 +192,7 @@ public final class RetainedTopics {
             return pins.get(topic) instanceof Pin pin ? pin.value : latest;
         }
 
+        @Override
         public void read(Callback<Batch> callback) {
             index.whenIndexed(() -> {
                 if (!Callback.rejectIf(failure, callback)) {
@@ -219,7 +211,7 @@ public final class RetainedTopics {
             callback.onSuccess(batch);
         }
 
-        /** May be called repeatedly. */
+        @Override
         public void close() {
             cursors.computeIfPresent(watch, (_, all) -> all.remove(this) && all.isEmpty() ? null : all);
             unpin(pins);
