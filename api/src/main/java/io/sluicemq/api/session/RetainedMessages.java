@@ -32,7 +32,7 @@ public interface RetainedMessages {
         boolean follows(Delivery delivery);
 
         /**
-         * Reads the next messages; there are none if the user may not subscribe. Fails with 
+         * Reads the next messages; there are none if the user may not subscribe. Fails with
          * {@link BrokerError.LimitReached} if topology memory could not keep a replaced message.
          */
         void read(Callback<Batch> callback);

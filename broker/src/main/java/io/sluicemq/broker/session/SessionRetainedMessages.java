@@ -45,7 +45,8 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
         store.run(session.loop(), () -> topics.open(queue, bindingKey, from, cursor -> {
             LongConsumer start = backlogEnd -> {
                 cursor.start();
-                there.send(session.loop(), () -> callback.accept(new OpenSnapshot(this, store, bindingKey, cursor, backlogEnd)));
+                there.send(session.loop(),
+                        () -> callback.accept(new OpenSnapshot(this, store, bindingKey, cursor, backlogEnd)));
             };
             if (subscriber == null) {
                 start.accept(0);
