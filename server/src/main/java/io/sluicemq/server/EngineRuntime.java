@@ -226,11 +226,10 @@ final class EngineRuntime {
 
     /** Returns the virtual hosts that a shard recovers without a placement: the first shard keeps all that it had. */
     List<String> unplacedVirtualHosts(ServerConfig config, LocalShard shard) {
-        RecoveredBrokerState recovered = Objects.requireNonNull(store);
         if (!shard.joined()) {
-            return recovered.recovery().hasUnplacedData() ? config.virtualHosts() : List.of();
+            return store.recovery().hasUnplacedData() ? config.virtualHosts() : List.of();
         }
-        return Stream.concat(recovered.virtualHosts().stream(), shard.pending().keySet().stream()).distinct().toList();
+        return Stream.concat(store.virtualHosts().stream(), shard.pending().keySet().stream()).distinct().toList();
     }
 
     List<StorageWarning> storageWarnings() {

@@ -133,7 +133,7 @@ public interface TopologyOperations {
     /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
     record QueueSpec(
             String name, boolean durable, boolean exclusive, boolean autoDelete,
-            Map<String, @Nullable Object> arguments) {
+            Map<String, @Nullable Object> arguments, QueueRole role) {
 
         /**
          * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
@@ -154,6 +154,12 @@ public interface TopologyOperations {
 
         /** Boolean argument that makes a queue an anycast queue of its {@link #address}. */
         public static final String ANYCAST = "core.anycast";
+
+        /** Declares a queue with the role {@link QueueRole#CLIENT}. */
+        public QueueSpec(String name, boolean durable, boolean exclusive, boolean autoDelete,
+                Map<String, @Nullable Object> arguments) {
+            this(name, durable, exclusive, autoDelete, arguments, QueueRole.CLIENT);
+        }
 
         /** Returns the queue type. */
         public String type() {
@@ -180,7 +186,7 @@ public interface TopologyOperations {
         public QueueSpec with(String argument, Object value) {
             Map<String, @Nullable Object> all = new HashMap<>(arguments);
             all.put(argument, value);
-            return new QueueSpec(name, durable, exclusive, autoDelete, all);
+            return new QueueSpec(name, durable, exclusive, autoDelete, all, role);
         }
     }
 

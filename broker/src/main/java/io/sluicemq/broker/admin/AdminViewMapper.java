@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
@@ -20,7 +21,6 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 import java.util.Locale;
@@ -52,7 +52,7 @@ final class AdminViewMapper {
         QueueStatistics stats = queue.gauges().statistics();
         CapacityAccount account = queue.account();
         List<CapacityRequest> tickets = account.hasWaiters() ? account.gate().tickets() : List.of();
-        boolean deferral = DeferralQueue.isName(queue.name());
+        boolean deferral = queue.role() == QueueRole.DEFERRAL;
         // A listing calls this on the event loop for every queue, and few of them have waiters.
         long deferred = tickets.isEmpty() ? 0 : BlockedProducerGate.deferredMessages(tickets);
         int blocked = tickets.isEmpty() ? 0 : (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count();

@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -15,7 +16,6 @@ import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -154,7 +154,7 @@ public final class AdmissionController {
     /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
     private @Nullable BlockedReason blockingAlarm(AdmissionRequest request) {
         boolean deferred = deferrer != null
-                && Arrays.stream(request.targets()).anyMatch(target -> DeferralQueue.isName(target.queue().name()));
+                && Arrays.stream(request.targets()).anyMatch(target -> target.queue().role() == QueueRole.DEFERRAL);
         return deferred ? null : request.blockingAlarm();
     }
 

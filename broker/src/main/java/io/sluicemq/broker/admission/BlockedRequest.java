@@ -7,12 +7,12 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -274,7 +274,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         } else if (admission.deferrer != null && request instanceof PublishDeferrer.Deferrable) {
             PublishDeferrer deferrer = admission.deferrer;
             long waited = loop.nanoTime() - request.sinceNanos();
-            timeoutTimer = DeferralQueue.isName(account().name())
+            timeoutTimer = account().role() == QueueRole.DEFERRAL
                     ? loop.schedule(Math.max(0, deferrer.delayNanos / 4 - waited), this::overdraw)
                     : loop.schedule(Math.max(0, deferrer.delayNanos - waited), () -> deferrer.onBlockedTooLong(this));
         }

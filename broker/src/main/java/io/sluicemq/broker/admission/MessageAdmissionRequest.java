@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
@@ -13,7 +14,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.routing.MessageRouter;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -69,7 +69,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
             Message probe = RouteProbe.of(AddressOperations.TOPIC_EXCHANGE, routedMessages().getFirst().routingKey());
             List<QueueProxy> added = MessageRouter.trace(host.table(), host.rules(), probe, false).stream()
                     .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
-                    .filter(each -> SessionQueues.isSubscription(each.queue().name()) && !known.contains(each))
+                    .filter(each -> each.queue().role() == QueueRole.SESSION && !known.contains(each))
                     .toList();
             routed = Stream.concat(Stream.of(routed), added.stream()).toArray(QueueProxy[]::new);
             addTargets(added);

@@ -8,6 +8,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -93,7 +94,7 @@ final class BridgeQueue {
         Map<String, @Nullable Object> arguments = spec().isForReplies()
                 ? Map.of(BridgeQueueSpec.ARGUMENT, spec().link())
                 : Map.of(BridgeQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
-        QueueSpec queue = new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments);
+        QueueSpec queue = new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments, QueueRole.LINK);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
             host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,

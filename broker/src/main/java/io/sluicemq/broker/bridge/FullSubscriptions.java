@@ -3,6 +3,7 @@ package io.sluicemq.broker.bridge;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.Binding;
@@ -68,7 +69,7 @@ final class FullSubscriptions {
         Stream.concat(host.table().queues().stream().map(each -> each.queue().account()),
                 host.multicastAccounts().stream())
                 .filter(account -> account.isExceeded() && account.limits().policy() != AddressFullPolicy.DROP
-                        && !account.name().startsWith(BridgeQueueSpec.PREFIX)
+                        && account.role() != QueueRole.LINK
                         && bindingsOf(account).stream().anyMatch(this::concernsPeer) && accounts.add(account))
                 .forEach(this::hold);
     }

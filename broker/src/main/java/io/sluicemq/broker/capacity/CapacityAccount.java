@@ -4,13 +4,13 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
-import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -98,6 +98,7 @@ public final class CapacityAccount {
     private record BaseLimits(AddressLimits limits, @Nullable String slowConsumer) {}
 
     private final Kind kind;
+    private final @Nullable QueueRole role;
     private final String name;
     private final String virtualHost;
     private final @Nullable CapacityAccount parent;
@@ -113,9 +114,10 @@ public final class CapacityAccount {
     private final ConcurrentCounter rejected = new ConcurrentCounter();
 
     /** @param home the loop that owns the gate; for a queue's account, the queue's loop */
-    public CapacityAccount(Kind kind, String name, String virtualHost, @Nullable CapacityAccount parent, Loop home,
-            AddressLimits limits) {
+    public CapacityAccount(Kind kind, @Nullable QueueRole role, String name, String virtualHost,
+            @Nullable CapacityAccount parent, Loop home, AddressLimits limits) {
         this.kind = kind;
+        this.role = role;
         this.name = name;
         this.virtualHost = virtualHost;
         this.parent = parent;
@@ -146,6 +148,11 @@ public final class CapacityAccount {
 
     public Kind kind() {
         return kind;
+    }
+
+    /** Returns the role of its queue, or null for any other kind of account. */
+    public @Nullable QueueRole role() {
+        return role;
     }
 
     public String name() {
@@ -358,7 +365,7 @@ public final class CapacityAccount {
     public boolean canEverFit(long bytes, long messages) {
         AddressLimits all = baseLimits();
         return (bytes <= maxBytes(all) && messages <= maxMessages(all))
-                || (kind == Kind.QUEUE && DeferralQueue.isName(name));
+                || role == QueueRole.DEFERRAL;
     }
 
     // ---- producer credit

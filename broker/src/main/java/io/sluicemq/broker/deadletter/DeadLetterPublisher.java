@@ -10,6 +10,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -26,7 +27,6 @@ import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
-import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.IdentityHashMap;
@@ -240,12 +240,12 @@ public final class DeadLetterPublisher {
 
         @Override
         protected @Nullable CapacityAccount deferredIn() {
-            return DeferralQueue.isName(source.queue().name()) ? source.queue().account() : null;
+            return source.queue().role() == QueueRole.DEFERRAL ? source.queue().account() : null;
         }
 
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long uncharge(boolean forAnother) {
-            if (uncharged || DeferralQueue.isName(source.queue().name())) {
+            if (uncharged || source.queue().role() == QueueRole.DEFERRAL) {
                 return 0;
             }
             uncharged = true;
@@ -322,7 +322,7 @@ public final class DeadLetterPublisher {
                 router.reroute(abandon());
                 return;
             }
-            context.counters.add(Counter.DEAD_LETTERED, DeferralQueue.isName(source.queue().name()) ? 0 : 1);
+            context.counters.add(Counter.DEAD_LETTERED, source.queue().role() == QueueRole.DEFERRAL ? 0 : 1);
             reserved = takeReserved();
             BodyCharge.attach(message(), targets.length);
             if (targets.length > 1) {

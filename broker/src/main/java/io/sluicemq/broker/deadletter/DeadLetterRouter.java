@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -119,7 +120,7 @@ final class DeadLetterRouter {
             keep(source, table);
             return;
         }
-        boolean deferred = DeferralQueue.isName(queue.name());
+        boolean deferred = queue.role() == QueueRole.DEFERRAL;
         Message deadLetter = deferred
                 ? message.forwarded(message.path(), message.deaths()).scope(DeferralQueue.scopeOf(queue.name()))
                 : message.deadLettered(
@@ -202,7 +203,7 @@ final class DeadLetterRouter {
         List<QueueProxy> targets = new ArrayList<>();
         for (QueueProxy each : RoutingResult.of(routes).forMessage(deadLetter, null).targets()) {
             Queue target = each.queue();
-            if (DeferralQueue.isName(target.name()) || atLeastOnce && target.isRemoved()) {
+            if (target.role() == QueueRole.DEFERRAL || atLeastOnce && target.isRemoved()) {
                 continue;
             }
             if (reason == DeadLetterEvent.Reason.REJECTED

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -127,6 +128,10 @@ public final class Queue {
 
     public QueueJournal journal() {
         return parts.journal;
+    }
+
+    public QueueRole role() {
+        return parts.role();
     }
 
     /** Returns who has temporary exclusive use, or null. Unlike the owner, it is confined to the queue's loop. */

@@ -20,6 +20,7 @@ import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
+import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.RecoveredChunks;
 import java.io.IOException;
@@ -373,7 +374,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
         QueueSpec spec = new QueueSpec(
                 declared.name(), true, declared.exclusive(), declared.autoDelete(),
-                declared.arguments());
+                declared.arguments(), ReservedQueueNames.roleOf(declared.name()));
         try {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(

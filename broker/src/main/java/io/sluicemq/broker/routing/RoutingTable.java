@@ -2,8 +2,8 @@ package io.sluicemq.broker.routing;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -178,7 +178,7 @@ public final class RoutingTable<Q> {
                 .mapToObj(found::get)
                 .filter(queue -> AddressIndex.isSubscription(queue)
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
-                                && BridgeQueueSpec.linkOf(spec) == null
+                                && spec.role() != QueueRole.LINK
                                 && toQueues.getOrElse(spec.name(), HashSet.empty())
                                         .exists(binding -> binding.source().equals(AddressOperations.TOPIC_EXCHANGE)
                                                 && (binding.routingKey().equals(topic)

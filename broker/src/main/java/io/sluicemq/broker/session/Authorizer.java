@@ -9,6 +9,7 @@ import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations.TopicRoute;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -119,7 +120,7 @@ final class Authorizer {
         }
         boolean writes = binding.toExchange()
                 ? permissions().allowsKey(Permission.WRITE, destination, null) || ownsTopic(destination)
-                : (permissions().allows(Permission.WRITE, destination) && !isInternal(destination))
+                : (permissions().allows(Permission.WRITE, destination) && acceptsBindings(destination))
                         || ownsTemporaryQueue(destination);
         return writes
                 ? bindFrom(binding.source(), binding.routingKey())
@@ -352,8 +353,8 @@ final class Authorizer {
         return host.table().queue(queue) instanceof QueueProxy proxy ? proxy.ownership() : Ownership.ORDINARY;
     }
 
-    private boolean isInternal(String queue) {
-        return ownershipOf(queue).is(Ownership.Kind.INTERNAL);
+    private boolean acceptsBindings(String name) {
+        return !(host.table().queue(name) instanceof QueueProxy queue) || queue.spec().role().has(QueueRole.Rule.BINDINGS);
     }
 
     private boolean ownsTemporaryQueue(String queue) {

@@ -12,6 +12,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -107,7 +108,7 @@ final class ServerResumableSession implements ResumableSession {
         boolean durable = shared || state.durable;
         // The binding is durable first, so that a stored subscription never lacks it.
         session.topology().declareAuthorized(
-                new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of()),
+                new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of(), QueueRole.SESSION),
                 Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
                 Callback.of(_ -> {

@@ -7,9 +7,9 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -24,8 +24,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import io.sluicemq.broker.settings.DeferralQueue;
-import io.sluicemq.broker.settings.SessionQueues;
+import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -308,9 +307,7 @@ public final class SessionTopology implements TopologyOperations {
 
     private void declare(@Nullable BrokerError refusal, QueueSpec queue, Ownership ownership,
             TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
-        // The broker finds its internal queues by name.
-        boolean reserved = DeferralQueue.isName(queue.name()) || queue.name().startsWith(BridgeQueueSpec.PREFIX)
-                || SessionQueues.isRetained(queue.name()) || SessionQueues.isSubscription(queue.name());
+        boolean reserved = ReservedQueueNames.roleOf(queue.name()) != QueueRole.CLIENT;
         if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
                 || !session.addresses().queueExists(queue.name())
                         && rejectIf(Conventions.checkQueue(queue, host.name()), callback)

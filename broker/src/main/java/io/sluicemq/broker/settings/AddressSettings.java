@@ -11,6 +11,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LET
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.WildcardPattern;
@@ -203,7 +204,7 @@ public final class AddressSettings {
 
     /** A wildcard subscription inherits no ring, which would make its topics evict each other's messages. */
     public AddressLimits limitsOf(QueueSpec queue) {
-        if (DeferralQueue.isName(queue.name())) {
+        if (queue.role() == QueueRole.DEFERRAL) {
             return DeferralQueue.LIMITS;
         }
         AddressLimits limits = ruleOf(queue).limits();
@@ -298,6 +299,9 @@ public final class AddressSettings {
 
     /** A subscription's topic ranks after the patterns that name the queue, and before leading wildcards. */
     private List<Entry> matching(QueueSpec queue) {
+        if (!queue.role().has(QueueRole.Rule.ADDRESS_SETTINGS)) {
+            return List.of();
+        }
         List<Entry> own = matching(queue.name(), RoutingType.ANYCAST);
         if (!(queue.arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof CharSequence topic)) {
             return own;
@@ -309,13 +313,8 @@ public final class AddressSettings {
         return all;
     }
 
-    private List<Entry> matching(String address, RoutingType type) {
-        boolean internal = DeferralQueue.isName(address) || SessionQueues.isRetained(address);
-        return type == RoutingType.ANYCAST && internal ? List.of() : select(address, type);
-    }
-
     /** Returns the entries that apply, most specific first: a longer literal prefix is always more specific. */
-    private List<Entry> select(String address, RoutingType type) {
+    private List<Entry> matching(String address, RoutingType type) {
         List<Entry> selected = new ArrayList<>();
         String words = address + ".";
         for (int end = words.length(); end >= 0; end--) {

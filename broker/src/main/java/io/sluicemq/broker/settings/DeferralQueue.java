@@ -6,6 +6,7 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.UUID;
@@ -20,7 +21,7 @@ public final class DeferralQueue {
             16L << 20, AddressLimits.NONE, AddressFullPolicy.BLOCK, 100, AddressLimits.NONE, AddressLimits.NONE,
             UncooperativeProducerAction.PAUSE);
 
-    private static final String PREFIX = "amq.deferred.";
+    static final String PREFIX = "amq.deferred.";
     private static final int MAX_ADDRESS_CHARACTERS = 64;
 
     private static final Map<String, @Nullable Object> ARGUMENTS = Map.of(
@@ -30,10 +31,6 @@ public final class DeferralQueue {
             "x-expires", 60_000);
 
     private DeferralQueue() {}
-
-    public static boolean isName(String queue) {
-        return queue.startsWith(PREFIX);
-    }
 
     public static String nameFor(Message message) {
         String address = switch (message.exchange()) {
@@ -69,6 +66,6 @@ public final class DeferralQueue {
     }
 
     public static QueueSpec spec(String name) {
-        return new QueueSpec(name, true, false, false, ARGUMENTS);
+        return new QueueSpec(name, true, false, false, ARGUMENTS, QueueRole.DEFERRAL);
     }
 }

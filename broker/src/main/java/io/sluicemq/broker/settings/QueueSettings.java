@@ -10,9 +10,9 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_LIMIT;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -109,7 +109,7 @@ public final class QueueSettings {
         return (Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
                 || queue.routingType() == RoutingType.MULTICAST)
                 && !queue.address().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                && BridgeQueueSpec.linkOf(queue) == null;
+                && queue.role() != QueueRole.LINK;
     }
 
     /** Returns a new queue's declaration with the arguments that the broker fixes at its creation. */

@@ -3,6 +3,7 @@ package io.sluicemq.broker.settings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -11,21 +12,13 @@ import java.util.UUID;
 
 /** Names the queues of resumable sessions and of retained messages. No client can declare these names. */
 public final class SessionQueues {
-    /** A last-value queue whose key is the topic. Address settings and policies do not apply to it. */
+    /** A last-value queue whose key is the topic. */
     public static final QueueSpec RETAINED = new QueueSpec(
-            ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"));
+            ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"), QueueRole.RETAINED);
 
-    private static final String PREFIX = "amq.mqtt.";
+    static final String PREFIX = "amq.mqtt.";
 
     private SessionQueues() {}
-
-    public static boolean isRetained(String queue) {
-        return queue.equals(RETAINED.name());
-    }
-
-    public static boolean isSubscription(String queue) {
-        return queue.startsWith(PREFIX);
-    }
 
     public static String ofClient(String clientId) {
         return name(SubscriptionQueueName.MQTT_SESSION + clientId);

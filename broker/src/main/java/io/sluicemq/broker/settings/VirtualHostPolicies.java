@@ -1,7 +1,7 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Comparator;
 import java.util.List;
@@ -23,10 +23,9 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
                 .toList();
     }
 
-    /** Returns a queue's policy and operator policy, in that order. The broker's own queues have none. */
+    /** Returns a queue's policy and operator policy, in that order. */
     public List<AddressPolicy> of(QueueSpec queue) {
-        return policies.isEmpty() || DeferralQueue.isName(queue.name()) || BridgeQueueSpec.linkOf(queue) != null
-                || SessionQueues.isRetained(queue.name())
+        return policies.isEmpty() || !queue.role().has(QueueRole.Rule.POLICIES)
                         ? List.of()
                         : matching(queue.type() + "_queues", queue.name());
     }

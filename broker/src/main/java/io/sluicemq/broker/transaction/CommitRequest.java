@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.NetAdmissionRequest;
@@ -22,7 +23,6 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -197,7 +197,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onAdmitted() {
         for (QueueProxy target : targets()) {
-            if (DeferralQueue.isName(target.queue().name()) && target.queue().isRemoved()) {
+            if (target.queue().role() == QueueRole.DEFERRAL && target.queue().isRemoved()) {
                 release(here.loop, null);
                 onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
                 return;

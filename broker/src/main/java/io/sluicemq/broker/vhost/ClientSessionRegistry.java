@@ -11,6 +11,7 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Will;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget.Share;
@@ -22,7 +23,6 @@ import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.recovery.RecoveredSession;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -345,8 +345,8 @@ public final class ClientSessionRegistry {
                 schedule(session);
             }
         }
-        host.table().queues().stream().map(each -> each.spec().name())
-                .filter(name -> SessionQueues.isSubscription(name) && !used.contains(name))
-                .forEach(name -> deleteQueue(name, () -> {}));
+        host.table().queues().stream().map(QueueProxy::spec)
+                .filter(queue -> queue.role() == QueueRole.SESSION && !used.contains(queue.name()))
+                .forEach(queue -> deleteQueue(queue.name(), () -> {}));
     }
 }

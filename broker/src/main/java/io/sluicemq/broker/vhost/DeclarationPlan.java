@@ -10,6 +10,7 @@ import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -26,9 +27,7 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.QueueSettings;
-import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -197,7 +196,8 @@ public final class DeclarationPlan {
         } else if (ArgumentValidator.BINDING.check(spec.source(), hostName,
                 spec.arguments()) instanceof BrokerError error) {
             return error;
-        } else if (DeferralQueue.isName(destination) || SessionQueues.isRetained(destination)) {
+        } else if (!spec.toExchange() && existing.queue(destination) instanceof QueueProxy queue
+&& !queue.spec().role().has(QueueRole.Rule.BINDINGS)) {
             return reserved(kind, destination);
         }
         Binding binding;

@@ -2,6 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -19,7 +20,6 @@ import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -91,7 +91,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
-        return !SessionQueues.isRetained(queue.name())
+        return queue.role().has(QueueRole.Rule.TOPIC_ACCOUNTS)
                 && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
                         ? accounts.accountOf(queue)
                         : null;

@@ -5,8 +5,8 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.PartitionStore;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -14,7 +14,6 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -167,10 +166,10 @@ public final class PartitionRules {
             TopologyWriter.@Nullable InitialBinding bound) {
         if (!isPartitioned()) {
             return null;
-        } else if (SessionQueues.isRetained(queue.name())) {
+        } else if (queue.role() == QueueRole.RETAINED) {
             return checkFeature("retained messages");
         } else if (ownership.is(Ownership.Kind.INTERNAL)) {
-            boolean collectsTopics = BridgeQueueSpec.linkOf(queue) != null && !queue.exclusive();
+            boolean collectsTopics = queue.role() == QueueRole.LINK && !queue.exclusive();
             return collectsTopics
                     ? refuse(Kind.QUEUE, queue.name(), host.name(), "sending topics over a link",
                             "bind a queue to the topic and link that queue")

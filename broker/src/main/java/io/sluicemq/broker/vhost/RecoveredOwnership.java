@@ -1,11 +1,10 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.recovery.RecoveredQueue;
-import io.sluicemq.broker.settings.DeferralQueue;
 
 /** Derives the kind and owner of a queue from a journal that does not record them. The next checkpoint does. */
 final class RecoveredOwnership {
@@ -16,7 +15,7 @@ final class RecoveredOwnership {
         QueueSpec spec = queue.spec();
         if (queue.ownership() instanceof Ownership recorded) {
             return recorded;
-        } else if (DeferralQueue.isName(spec.name()) || BridgeQueueSpec.linkOf(spec) != null) {
+        } else if (spec.role() == QueueRole.DEFERRAL || spec.role() == QueueRole.LINK) {
             return Ownership.INTERNAL;
         } else if (!spec.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)) {
             return Ownership.ORDINARY;

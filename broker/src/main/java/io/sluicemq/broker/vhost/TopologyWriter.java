@@ -35,6 +35,7 @@ import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.QueueSettings;
+import io.sluicemq.broker.settings.ReservedQueueNames;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -377,10 +378,14 @@ public final class TopologyWriter {
                 name = QueueSpec.GENERATED_NAME_PREFIX + host.newName();
             } while (published.get().queue(name) != null);
         }
+        if (ReservedQueueNames.roleOf(name) != spec.role()) {
+            response.failed(home.loop, new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
+            return;
+        }
         QueueProxy existing = published.get().queue(name);
         if (existing == null) {
             QueueSpec named = new QueueSpec(
-                    name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
+                    name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments(), spec.role());
             if (published.get().clashOf(named) instanceof String clash) {
                 response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;

@@ -6,6 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -31,7 +32,6 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
@@ -128,12 +128,12 @@ public final class VirtualHost implements RoutingView {
         this.account = new SnapshotRef<@Nullable CapacityAccount>(
                 ownLimits == null
                         ? null
-                        : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
+                        : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
-                (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
+                (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop, limits));
         this.recount = new MulticastRecount(this, home.loop);
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         this.topology = new TopologyWriter(this, home, contexts, table, new TopologyBudget(shares.of(Budget.TOPOLOGY)));
@@ -238,22 +238,19 @@ public final class VirtualHost implements RoutingView {
     public boolean ensureAccount() {
         if (account() == null && table.get().queues().isEmpty()) {
             account.publish(
-                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, AddressLimits.UNLIMITED));
+                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, AddressLimits.UNLIMITED));
         }
         return account() != null;
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
-        CapacityAccount parent = DeferralQueue.isName(queue.name())
-                ? null
-                : account();
-        return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
+        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) ? account() : null;
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 
-    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, @Nullable CapacityAccount parent,
-            Loop loop, AddressLimits limits) {
-        CapacityAccount created = new CapacityAccount(kind, address, name, parent, loop, limits);
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, @Nullable QueueRole role, String address,
+            @Nullable CapacityAccount parent, Loop loop, AddressLimits limits) {
+        CapacityAccount created = new CapacityAccount(kind, role, address, name, parent, loop, limits);
         created.gate().onRecall(() -> {
             for (LoopContext context : contexts) {
                 loop.send(context.loop, credits[context.loop.index()].recallTask(created));
@@ -401,7 +398,7 @@ public final class VirtualHost implements RoutingView {
         if (existing != null) {
             existing.limits(limits);
         } else if (limits.hasLimit()) {
-            CapacityAccount created = newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits);
+            CapacityAccount created = newAccount(CapacityAccount.Kind.EXCHANGE, null, exchange, null, home.loop, limits);
             exchangeAccounts.publish(exchangeAccounts.get().put(exchange, created));
         }
     }

@@ -18,7 +18,7 @@ class BlockedProducerGateTest {
     private final ManualLoop home = loops.get(0);
     private final ManualLoop other = loops.get(1);
     private final CapacityAccount account =
-            new CapacityAccount(CapacityAccount.Kind.EXCHANGE, "x", "/", null, home,
+            new CapacityAccount(CapacityAccount.Kind.EXCHANGE, null, "x", "/", null, home,
                     limits(AddressFullPolicy.BLOCK, 100, 80));
     private final List<String> log = new ArrayList<>();
     private boolean drained;

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.QueueSettings.Origin;
@@ -80,7 +81,7 @@ class QueueSettingsTest {
     @Test
     void shouldKeepTheFilterOfABridgeQueue() throws Exception {
         QueueSpec queue = new QueueSpec(
-                BridgeQueueSpec.PREFIX + "a", true, false, false, Map.of(BridgeQueueSpec.ARGUMENT, "bridge"));
+                BridgeQueueSpec.PREFIX + "a", true, false, false, Map.of(BridgeQueueSpec.ARGUMENT, "bridge"), QueueRole.LINK);
         QueueOptions declared = QueueOptions.parse(queue, "/");
 
         QueueOptions resolved = new QueueSettings(new AddressSettings(RULES), "/", queue, declared).options();

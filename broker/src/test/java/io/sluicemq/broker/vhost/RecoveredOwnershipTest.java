@@ -7,6 +7,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.TopologyRecord.QueueDeclared;
 import io.sluicemq.broker.recovery.RecoveredQueue;
+import io.sluicemq.broker.settings.ReservedQueueNames;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,7 @@ class RecoveredOwnershipTest {
             throws Exception {
         byte[] bytes = new QueueDeclared("/", 1, name, true, false, false, user, arguments, recorded).encode();
         QueueDeclared read = (QueueDeclared) TopologyRecord.decode(ByteBuffer.wrap(bytes));
-        QueueSpec spec = new QueueSpec(read.name(), true, false, false, read.arguments());
+        QueueSpec spec = new QueueSpec(read.name(), true, false, false, read.arguments(), ReservedQueueNames.roleOf(name));
         return RecoveredOwnership.of(new RecoveredQueue("/", 1, spec, read.declaredBy(), read.ownership(), null));
     }
 

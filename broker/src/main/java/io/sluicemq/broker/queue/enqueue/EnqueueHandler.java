@@ -6,6 +6,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
@@ -18,7 +19,6 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -57,7 +57,7 @@ public final class EnqueueHandler {
         this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();
-        this.ofSession = SessionQueues.isSubscription(queue.name());
+        this.ofSession = queue.role() == QueueRole.SESSION;
     }
 
     public @Nullable BrokerError enqueue(Message incoming, long position, int share, boolean reserved,

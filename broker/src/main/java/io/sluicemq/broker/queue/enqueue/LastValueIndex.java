@@ -8,6 +8,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
@@ -15,7 +16,6 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -70,7 +70,7 @@ public final class LastValueIndex {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
-        this.retained = SessionQueues.isRetained(queue.name()) ? new RetainedTopicIndex(queue, pager, this) : null;
+        this.retained = queue.role() == QueueRole.RETAINED ? new RetainedTopicIndex(queue, pager, this) : null;
         this.values = retained == null ? new HashMap<>() : retained.values;
     }
 

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.queue.expiry;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +67,7 @@ public final class QueueExpiryTimer {
             return; // the completion of the branch, or the end of the freeze, restarts the timer
         }
         boolean expires = queue.options().expiresMillis() != QueueOptions.NONE;
-        if (expires && !DeferralQueue.isName(queue.name())) {
+        if (expires && queue.role().has(QueueRole.Rule.EXPIRY)) {
             queue.remove();
         } else if (isEmpty() && enqueuedWhenEmpty == queue.rates.enqueued() && !queue.isPaused()) {
             deletedAsUnused = !expires;

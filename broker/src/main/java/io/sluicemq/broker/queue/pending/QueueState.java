@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -67,6 +68,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     private final long id;
     private final String name;
+    private final QueueRole role;
     private final Loop loop;
     private final CapacityAccount account;
 
@@ -75,6 +77,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
             QueueDefinition definition, QueueServices services, QueueJournal journal, DeadLetterSink deadLetters) {
         this.id = definition.id();
         this.name = definition.spec().name();
+        this.role = definition.spec().role();
         this.durable = definition.durable();
         this.owner = definition.owner();
         this.account = definition.account();
@@ -129,6 +132,10 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** See {@link QueueServices#frozen}. */
     public final boolean isFrozen() {
         return services.frozen().getAsBoolean();
+    }
+
+    public final QueueRole role() {
+        return role;
     }
 
     public final boolean isRemoved() {
