@@ -166,8 +166,6 @@ users:
     #max-queues: none
     # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
-    # Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.
-    #max-suspended-links: none
 
 # [Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.
 groups:
@@ -211,8 +209,6 @@ groups:
     #max-queues: none
     # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
-    # Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.
-    #max-suspended-links: none
 
 # File of users managed by `sluicemq user`, with salted password hashes. If unset, `users.yaml` in the data
 # directory is used if it exists.

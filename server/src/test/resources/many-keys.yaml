@@ -46,7 +46,6 @@ users:
     max-channels: none
     max-queues: none
     max-message-size: none
-    max-suspended-links: 3
 users-file: users.yaml
 anonymous-login: false
 io-threads: 5

@@ -99,14 +99,6 @@ public enum LogEvent {
     LINK_CLEANUP_FAILED(2108, Level.INFO,
             "Cleaning up the queue or subscription of a detached AMQP 1.0 link failed.",
             "Check the logged reason, which was also sent to the client."),
-    SUSPENDED_LINK_LIMIT(2201, Level.WARN,
-            "The oldest suspended links were discarded because a broker or user limit on suspended links or"
-                    + " deliveries was reached. At most ten lines per 10 s.",
-            "Look for clients that use expiry-policy `never` or long timeouts and do not reconnect, or raise the"
-                    + " user's [limit](../guides/security.md#limits)."),
-    UNSETTLED_STATE_DISCARDED(2202, Level.INFO,
-            "A connection detached too many links with unsettled deliveries, so the oldest state was discarded.",
-            "If the client resumes links, make it settle deliveries before it detaches."),
     SETTLED_MESSAGE_DROPPED(2203, Level.WARN,
             "An AMQP 1.0 message was rejected, but its sender cannot receive that outcome. The link is detached.",
             "Check the logged reason. Send unsettled messages to keep the link after a rejection."),

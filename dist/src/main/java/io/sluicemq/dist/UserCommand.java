@@ -266,10 +266,6 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--max-message-size", paramLabel = "SIZE", description = "Maximum message size, such as 64KiB.")
         private @Nullable String maxMessageSize;
 
-        @Option(names = "--max-suspended-links", paramLabel = "N",
-                description = "Maximum detached AMQP 1.0 links retained for resumption.")
-        private @Nullable String maxSuspendedLinks;
-
         @Mixin
         private UsersFileMixin location;
 
@@ -288,7 +284,6 @@ final class UserCommand extends CommandGroup {
             limits.put(UserLimit.CHANNELS, maxChannels);
             limits.put(UserLimit.QUEUES, maxQueues);
             limits.put(UserLimit.MESSAGE_BYTES, maxMessageSize);
-            limits.put(UserLimit.SUSPENDED_LINKS, maxSuspendedLinks);
             limits.values().removeIf(Objects::isNull);
             return limits;
         }

@@ -81,13 +81,13 @@ class UserCommandIT {
             assertThat(broker.users().find("app").orElseThrow().role()).isPresent();
             assertThat(user("alter", "app", "--max-queues", "3", "--max-message-size", "64KiB", "--max-channels", "5"))
                     .isZero();
-            assertThat(user("alter", "app", "--max-channels", "-1", "--max-suspended-links", "0")).isZero();
+            assertThat(user("alter", "app", "--max-channels", "-1")).isZero();
             assertThat(broker.users().find("app").orElseThrow().limits().limits()).isEqualTo(Map.of(
-                    UserLimit.QUEUES, 3L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.SUSPENDED_LINKS, 0L));
+                    UserLimit.QUEUES, 3L, UserLimit.MESSAGE_BYTES, 65_536L));
             assertThat(user("list")).isZero();
             assertThat(out.toString())
                     .contains(
-                            "app: monitor, no password, max-queues 3, max-message-size 64KiB, max-suspended-links 0\n");
+                            "app: monitor, no password, max-queues 3, max-message-size 64KiB\n");
             assertThat(user("alter", "app", "--max-queues", "many")).isEqualTo(2);
             assertThat(err.toString())
                     .isEqualTo(

@@ -62,15 +62,12 @@ final class StatisticsLogFormatter {
     }
 
     private String gauges(BrokerCounters now) {
-        long links = now.get(Counter.SUSPENDED_LINKS);
         return "connections " + now.connections() + ", channels " + now.channels() + ", queues " + now.queues()
                 + ", consumers " + now.consumers() + ", ready " + now.readyMessages()
                 + ", unacknowledged " + now.unsettledMessages()
                 + unlessZero("delayed", now.delayedMessages())
                 + unlessZero("blocked publishes", now.parkedMessages())
                 + unlessZero("slow consumers", now.get(Counter.SLOW_CONSUMERS))
-                + unlessZero("suspended links", links)
-                + (links == 0 ? "" : " with " + now.get(Counter.SUSPENDED_DELIVERIES) + " deliveries")
                 + ", message memory " + (now.messageBytes() >> 20) + " of " + (messageMemoryBytes >> 20) + " MiB";
     }
 

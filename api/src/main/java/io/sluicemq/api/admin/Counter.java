@@ -27,9 +27,6 @@ public enum Counter {
     QUEUES("sluicemq_queues", "Queues in all virtual hosts."),
     EXCHANGES("sluicemq_exchanges", "Exchanges declared by clients."),
     BINDINGS("sluicemq_bindings", "Bindings created by clients."),
-    SUSPENDED_LINKS("sluicemq_links_suspended", "AMQP 1.0 links retained for clients to resume."),
-    /** The outgoing ones also count as {@link #UNSETTLED_MESSAGES}. */
-    SUSPENDED_DELIVERIES("sluicemq_deliveries_suspended", "Deliveries of suspended links."),
     /** Requests denied for lack of permission. */
     REFUSED_ACCESSES,
     REFUSED_BY_USER_LIMIT("sluicemq_limit_refusals_total",

@@ -11,14 +11,12 @@ import io.sluicemq.base.Quota;
  * @param channels channels or sessions; users only
  * @param queues for a user, only the limit: queues outlive users, so they are counted separately by user name
  * @param messageBytes the maximum message size
- * @param suspendedLinks the maximum number of suspended AMQP 1.0 links; users only
  */
-public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes,
-        MutableLimit suspendedLinks) {
+public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes) {
 
     /** Creates quotas without limits. */
     public ResourceQuotas() {
-        this(new Quota(), new Quota(), new Quota(), new MutableLimit(), new MutableLimit());
+        this(new Quota(), new Quota(), new Quota(), new MutableLimit());
     }
 
     public void apply(UserLimits limits) {
@@ -26,6 +24,5 @@ public record ResourceQuotas(Quota connections, Quota channels, Quota queues, Mu
         channels.limit(limits.max(UserLimit.CHANNELS));
         queues.limit(limits.max(UserLimit.QUEUES));
         messageBytes.set(limits.max(UserLimit.MESSAGE_BYTES));
-        suspendedLinks.set(limits.max(UserLimit.SUSPENDED_LINKS));
     }
 }

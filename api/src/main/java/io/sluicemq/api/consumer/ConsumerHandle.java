@@ -26,12 +26,6 @@ public interface ConsumerHandle {
      */
     void drain(Callback<@Nullable Void> callback);
 
-    /**
-     * Prevents this consumer from receiving a message that its client holds unsettled from an earlier consumer. Once
-     * the callback runs, the exclusion applies however the delivery is settled. Ignores deliveries of other queues.
-     */
-    void exclude(Delivery delivery, Callback<@Nullable Void> callback);
-
     /** Reports that {@code bytes} of deliveries were written to the socket, which reopens the byte window. */
     void written(long bytes);
 

@@ -39,9 +39,6 @@ public interface Broker {
     /** Reports that a client's authentication failed. Call on {@code loop}. */
     default void onLoginFailed(Loop loop, String connection) {}
 
-    /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #homeLoop}. */
-    void onSuspendedLinksChanged(int links, int deliveries);
-
     /**
      * The parameters of a new session.
      *

@@ -11,9 +11,7 @@ public enum UserLimit {
     /** Existing queues that the user declared, over any protocol. */
     QUEUES("max-queues"),
     /** The size of a published message. */
-    MESSAGE_BYTES("max-message-size"),
-    /** Detached AMQP 1.0 links whose deliveries are retained for resumption. */
-    SUSPENDED_LINKS("max-suspended-links");
+    MESSAGE_BYTES("max-message-size");
 
     private final String key;
 

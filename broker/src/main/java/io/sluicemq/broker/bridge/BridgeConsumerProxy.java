@@ -7,7 +7,6 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
-import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -141,11 +140,6 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     @Override
     public void grant(int messages) {
         throw new IllegalStateException("a link does not use shared credit");
-    }
-
-    @Override
-    public void exclude(Delivery delivery, Callback<@Nullable Void> callback) {
-        throw new IllegalStateException("a link holds no deliveries of an earlier consumer");
     }
 
     private <T extends @Nullable Object> void request(Callback<T> callback, Consumer<CrossLoopCallback<T>> task) {

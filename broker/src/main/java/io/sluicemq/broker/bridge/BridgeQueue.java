@@ -94,7 +94,8 @@ final class BridgeQueue {
         Map<String, @Nullable Object> arguments = spec().isForReplies()
                 ? Map.of(BridgeQueueSpec.ARGUMENT, spec().link())
                 : Map.of(BridgeQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
-        QueueSpec queue = new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments, QueueRole.LINK);
+        QueueSpec queue =
+                new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments, QueueRole.LINK);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
             host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,

@@ -7,7 +7,6 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
-import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
@@ -366,13 +365,6 @@ public final class BrokerEngine implements BridgeBroker {
     @Override
     public Loop homeLoop() {
         return contexts[0].loop;
-    }
-
-    @Override
-    public void onSuspendedLinksChanged(int links, int deliveries) {
-        contexts[0].loop.assertCurrent();
-        contexts[0].counters.add(Counter.SUSPENDED_LINKS, links);
-        contexts[0].counters.add(Counter.SUSPENDED_DELIVERIES, deliveries);
     }
 
     @Override

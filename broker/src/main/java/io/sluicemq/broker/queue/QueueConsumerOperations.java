@@ -15,7 +15,6 @@ import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.Map;
@@ -193,14 +192,6 @@ public final class QueueConsumerOperations {
         queue.dispatcher.onWritten(consumer, bytes);
         queue.pager.trimUnacked();
         queue.slowConsumers.checkIdle(consumer);
-    }
-
-    /** Marks another consumer's unsettled message as undeliverable to this consumer. */
-    public void refuse(QueueConsumer consumer, QueueEntry entry) {
-        queue.loop().assertCurrent();
-        if (entry.queue == queue && !queue.isRemoved()) {
-            queue.undeliverable.add(entry, consumer);
-        }
     }
 
     /** Pauses or resumes one consumer. */

@@ -28,6 +28,7 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
     /** Returns the definition as the journal stores it: a tombstone is not durable. */
     QueueSpec recordedSpec() {
         return new QueueSpec(
-                spec.name(), !messages.isQueueDeleted(), spec.exclusive(), spec.autoDelete(), spec.arguments(), spec.role());
+                spec.name(), !messages.isQueueDeleted(), spec.exclusive(), spec.autoDelete(), spec.arguments(),
+                spec.role());
     }
 }

@@ -354,7 +354,8 @@ final class Authorizer {
     }
 
     private boolean acceptsBindings(String name) {
-        return !(host.table().queue(name) instanceof QueueProxy queue) || queue.spec().role().has(QueueRole.Rule.BINDINGS);
+        return !(host.table().queue(name) instanceof QueueProxy queue)
+                || queue.spec().role().has(QueueRole.Rule.BINDINGS);
     }
 
     private boolean ownsTemporaryQueue(String queue) {

@@ -5,13 +5,11 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
-import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.entry.QueueEntry;
 import org.jspecify.annotations.Nullable;
 
 /** A consumer's handle on the session's loop; forwards each call to the queue's loop. */
@@ -90,16 +88,6 @@ final class ConsumerProxy implements ConsumerHandle {
         if (consumer.spec().credit() != ConsumerSpec.CreditMode.LIMIT) {
             throw new IllegalStateException("consumer " + consumer.spec().tag() + " does not use a delivery limit");
         }
-    }
-
-    @Override
-    public void exclude(Delivery delivery, Callback<@Nullable Void> callback) {
-        session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
-            if (delivery.origin() instanceof QueueEntry entry && !entry.isUnsettledCopy()) {
-                queue.consumers().refuse(consumer, entry);
-            }
-            response.done(queue.loop(), null);
-        });
     }
 
     @Override

@@ -108,7 +108,8 @@ final class ServerResumableSession implements ResumableSession {
         boolean durable = shared || state.durable;
         // The binding is durable first, so that a stored subscription never lacks it.
         session.topology().declareAuthorized(
-                new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of(), QueueRole.SESSION),
+                new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of(),
+                        QueueRole.SESSION),
                 Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
                 Callback.of(_ -> {

@@ -14,7 +14,8 @@ import java.util.UUID;
 public final class SessionQueues {
     /** A last-value queue whose key is the topic. */
     public static final QueueSpec RETAINED = new QueueSpec(
-            ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"), QueueRole.RETAINED);
+            ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"),
+            QueueRole.RETAINED);
 
     static final String PREFIX = "amq.mqtt.";
 

@@ -26,8 +26,8 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
     /** Returns a queue's policy and operator policy, in that order. */
     public List<AddressPolicy> of(QueueSpec queue) {
         return policies.isEmpty() || !queue.role().has(QueueRole.Rule.POLICIES)
-                        ? List.of()
-                        : matching(queue.type() + "_queues", queue.name());
+                ? List.of()
+                : matching(queue.type() + "_queues", queue.name());
     }
 
     /** Returns an exchange's policy, if it has one. */

@@ -197,7 +197,7 @@ public final class DeclarationPlan {
                 spec.arguments()) instanceof BrokerError error) {
             return error;
         } else if (!spec.toExchange() && existing.queue(destination) instanceof QueueProxy queue
-&& !queue.spec().role().has(QueueRole.Rule.BINDINGS)) {
+                && !queue.spec().role().has(QueueRole.Rule.BINDINGS)) {
             return reserved(kind, destination);
         }
         Binding binding;

@@ -379,7 +379,8 @@ public final class TopologyWriter {
             } while (published.get().queue(name) != null);
         }
         if (ReservedQueueNames.roleOf(name) != spec.role()) {
-            response.failed(home.loop, new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
+            response.failed(home.loop,
+                    new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
             return;
         }
         QueueProxy existing = published.get().queue(name);

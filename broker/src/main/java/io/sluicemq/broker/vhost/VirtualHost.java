@@ -238,14 +238,16 @@ public final class VirtualHost implements RoutingView {
     public boolean ensureAccount() {
         if (account() == null && table.get().queues().isEmpty()) {
             account.publish(
-                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, AddressLimits.UNLIMITED));
+                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                            AddressLimits.UNLIMITED));
         }
         return account() != null;
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
         CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) ? account() : null;
-        return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop, settings.get().limitsOf(queue));
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
+                settings.get().limitsOf(queue));
     }
 
     private CapacityAccount newAccount(CapacityAccount.Kind kind, @Nullable QueueRole role, String address,
@@ -398,7 +400,8 @@ public final class VirtualHost implements RoutingView {
         if (existing != null) {
             existing.limits(limits);
         } else if (limits.hasLimit()) {
-            CapacityAccount created = newAccount(CapacityAccount.Kind.EXCHANGE, null, exchange, null, home.loop, limits);
+            CapacityAccount created =
+                    newAccount(CapacityAccount.Kind.EXCHANGE, null, exchange, null, home.loop, limits);
             exchangeAccounts.publish(exchangeAccounts.get().put(exchange, created));
         }
     }

@@ -22,7 +22,8 @@ class EffectiveQueueLimitsTest {
     private final ManualLoop loop = ManualLoop.single();
 
     private final CapacityAccount account =
-            new CapacityAccount(CapacityAccount.Kind.QUEUE, QueueRole.CLIENT, "q", "/", null, loop, AddressLimits.UNLIMITED);
+            new CapacityAccount(CapacityAccount.Kind.QUEUE, QueueRole.CLIENT, "q", "/", null, loop,
+                    AddressLimits.UNLIMITED);
     private final EffectiveQueueLimits limits = new EffectiveQueueLimits(account);
 
     private static SlowConsumerSettings rule(SlowConsumerPolicy policy, long bytes, long messages) {

@@ -93,7 +93,7 @@ class DurableTransactionTest {
         assertAllOfIt(broker.crashAndReopen(), 5, "");
     }
 
-    /** A delivery transferred to a session on another loop, as when a link resumes. */
+    /** A delivery transferred to a session on another loop. */
     private record Moved(Delivery origin) implements Delivery {
 
         @Override

@@ -60,7 +60,8 @@ class QueueRoleTest {
         assertThat(again.queue(name).account().limits().equals(again.setup.config().addressSettings().limitsOf("q")))
                 .isEqualTo(limited);
         var bound = binder.<Void>asks(
-                reply -> binder.client.topology().bind(new BindingSpec("amq.fanout", name, false, "", Map.of()), reply));
+                reply -> binder.client.topology().bind(new BindingSpec("amq.fanout", name, false, "", Map.of()),
+                        reply));
         assertThat(bound.error == null).isEqualTo(bindable);
     }
 }

@@ -81,7 +81,8 @@ class QueueSettingsTest {
     @Test
     void shouldKeepTheFilterOfABridgeQueue() throws Exception {
         QueueSpec queue = new QueueSpec(
-                BridgeQueueSpec.PREFIX + "a", true, false, false, Map.of(BridgeQueueSpec.ARGUMENT, "bridge"), QueueRole.LINK);
+                BridgeQueueSpec.PREFIX + "a", true, false, false, Map.of(BridgeQueueSpec.ARGUMENT, "bridge"),
+                QueueRole.LINK);
         QueueOptions declared = QueueOptions.parse(queue, "/");
 
         QueueOptions resolved = new QueueSettings(new AddressSettings(RULES), "/", queue, declared).options();

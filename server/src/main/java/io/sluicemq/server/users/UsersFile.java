@@ -129,7 +129,7 @@ public final class UsersFile {
                     section.get(UserConfigKeys.USER_GROUPS))));
         }
         List<StoredUser> groups = new ArrayList<>();
-        for (ConfigValues section : settings.list(UserConfigKeys.GROUPS)) {
+        for (ConfigValues section : settings.list(UserConfigKeys.STORED_GROUPS)) {
             section.find(UserConfigKeys.USER_NAME).ifPresent(name -> groups.add(new StoredUser(
                     name, null, section.find(UserConfigKeys.USER_ROLE), false, PermissionsReader.read(section),
                     PermissionsReader.limits(section), section.get(UserConfigKeys.USER_LINK), List.of(), List.of())));
@@ -256,7 +256,7 @@ public final class UsersFile {
                 UserConfigKeys.STORED_USERS, stored.users().stream().map(UsersFile::user).toList()));
         if (!stored.groups().isEmpty()) {
             lines.addAll(YamlFormatter.sections(
-                    UserConfigKeys.GROUPS, stored.groups().stream().map(UsersFile::user).toList()));
+                    UserConfigKeys.STORED_GROUPS, stored.groups().stream().map(UsersFile::user).toList()));
         }
         return String.join("\n", lines) + "\n";
     }

@@ -80,8 +80,8 @@ class HttpAdminActionsIT {
             assertThat(ann.put("/api/user-limits/ann/max-wishes", "{\"value\":3}").status()).isEqualTo(400);
             assertThat(ann.put("/api/user-limits/nobody/max-channels", "{\"value\":3}").status()).isEqualTo(404);
             assertThat(ann.put("/api/user-limits/ann/max-channels", "{\"value\":-1}").status()).isEqualTo(204);
+            assertThat(ann.delete("/api/user-limits/ann/max-channels").status()).isEqualTo(204);
             assertThat(ann.delete("/api/user-limits/ann/max-message-size").status()).isEqualTo(204);
-            assertThat(ann.delete("/api/user-limits/ann/max-suspended-links").status()).isEqualTo(204);
             assertThat(ann.get("/api/user-limits").http().body()).isEqualTo("[]");
             assertThat(ann.post(path, publication + "b\"}").status()).isEqualTo(200);
         }

@@ -55,11 +55,13 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldReadTheKeyUnderWhichEarlierVersionsStoredALimit() {
-        UsersFileContents stored = UsersFile.parse("users: [{name: ann, max-kept-links: 3}]");
+    void shouldDropTheLimitThatOnlyEarlierVersionsHad() {
+        UsersFileContents stored = UsersFile.parse("""
+                users: [{name: ann, max-kept-links: 3}, {name: bob, max-suspended-links: 3, max-queues: 2}]
+                groups: [{name: staff, max-suspended-links: 3}]
+                """);
 
-        assertThat(stored.users().getFirst().limits().limits()).isEqualTo(Map.of(UserLimit.SUSPENDED_LINKS, 3L));
-        assertThat(UsersFile.text(stored)).contains("max-suspended-links: 3").doesNotContain("max-kept-links");
+        assertThat(UsersFile.text(stored)).contains("max-queues: 2", "staff").doesNotContain("-links");
     }
 
     @Test

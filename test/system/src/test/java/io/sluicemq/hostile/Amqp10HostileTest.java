@@ -273,7 +273,7 @@ class Amqp10HostileTest {
 
     // §2.6.1, §2.6.5, §2.6.13
     @Test
-    void shouldResumeLinkAcrossConnections() throws IOException {
+    void shouldRedeliverToALinkThatReattachesOnAnotherConnection() throws IOException {
         try (Amqp10HostileClient sender = open()) {
             sender.attachSender(0, "q").send(Amqp10TestFrames.frame(
                     0, Amqp10HostileClient.transfer(0, 0), Amqp10TestFrames.encode(new Data(new byte[100]))));
@@ -282,7 +282,8 @@ class Amqp10HostileTest {
         }
         List<Amqp10HostileClient> stolenFrom = new ArrayList<>();
         byte[] tag = null;
-        for (int i = 0; i < 20; i++) {
+        // Each lost connection counts as one of the ten delivery attempts.
+        for (int i = 0; i < 18; i++) {
             Map<Binary, DeliveryState> unsettled = new HashMap<>();
             if (tag != null) {
                 unsettled.put(new Binary(tag), null);
@@ -297,10 +298,7 @@ class Amqp10HostileTest {
                     Amqp10TestFrames.frame(0, attach),
                     Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 10)));
             Transfer transfer = peer.skipTo(Transfer.class);
-            assertThat(transfer.getResume()).isEqualTo(i > 0);
-            if (tag != null) {
-                assertThat(transfer.getDeliveryTag().tagBytes()).isEqualTo(tag);
-            }
+            assertThat(transfer.getResume()).isFalse();
             tag = transfer.getDeliveryTag().tagBytes();
             if (i % 2 == 0) {
                 peer.close(); // races with the next connection

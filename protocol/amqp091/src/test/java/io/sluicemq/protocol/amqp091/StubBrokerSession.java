@@ -152,9 +152,6 @@ final class StubBrokerSession
     }
 
     @Override
-    public void onSuspendedLinksChanged(int links, int deliveries) {}
-
-    @Override
     public TopologyOperations topology() {
         return this;
     }
@@ -654,11 +651,6 @@ final class StubBrokerSession
         @Override
         public void pause(PauseReason wanted) {
             paused = wanted != PauseReason.NONE;
-        }
-
-        @Override
-        public void exclude(Delivery delivery, Callback<Void> reply) {
-            throw unexpectedCall();
         }
 
         @Override

@@ -53,11 +53,10 @@ final class Amqp10Connection extends ProtocolConnection {
     private static final String QPID_JMS = "QpidJMS";
 
     private final Amqp10Options options;
-    private final ResumableLinkRegistry links;
+    private final LinkNameRegistry links;
     private final Amqp10FrameReader frames = new Amqp10FrameReader(Amqp10Handshake.FRAME_MAX);
     private final PerformativeCodec performatives = new PerformativeCodec();
     private final ConnectionHandshake handshake;
-    private final SuspendedProducerLinks suspendedLinks = new SuspendedProducerLinks(this);
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
     private final Map<LinkKey, Amqp10Link> linkNames = new HashMap<>();
     private final Amqp10TransactionRegistry transactions = new Amqp10TransactionRegistry(this);
@@ -81,7 +80,7 @@ final class Amqp10Connection extends ProtocolConnection {
     private record PostponedBegin(int channel, Begin begin) {}
 
     Amqp10Connection(
-            TransportConnection transport, Amqp10Options options, ResumableLinkRegistry links, ConnectionLogger log,
+            TransportConnection transport, Amqp10Options options, LinkNameRegistry links, ConnectionLogger log,
             ConnectionLimits limits,
             Function<Amqp10Connection, ConnectionHandshake> handshakes) {
         super(transport, log, limits);
@@ -412,11 +411,7 @@ final class Amqp10Connection extends ProtocolConnection {
         }
     }
 
-    SuspendedProducerLinks suspendedLinks() {
-        return suspendedLinks;
-    }
-
-    ResumableLinkRegistry links() {
+    LinkNameRegistry links() {
         return links;
     }
 

@@ -261,7 +261,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
         return false;
     }
 
-    /** Suspends or requeues the {@link DetachedDeliveries}, if any. */
+    /** Requeues the {@link DetachedDeliveries}, if any. */
     void releaseDetached(LinkEndCause cause) {}
 
     final boolean isStolen() {

@@ -17,7 +17,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The AMQP 1.0 entry point. Callable from any event loop; shared state is in the {@link ResumableLinkRegistry}. */
+/** The AMQP 1.0 entry point. Callable from any event loop; shared state is in the {@link LinkNameRegistry}. */
 public final class Amqp10Protocol implements Protocol {
 
     public static final String NAME = "AMQP 1.0";
@@ -28,7 +28,7 @@ public final class Amqp10Protocol implements Protocol {
     private final Authenticator authenticator;
     private final Amqp10Options options;
     private final ConnectionLimits limits;
-    private final ResumableLinkRegistry links;
+    private final LinkNameRegistry links;
     private final PeerConnection.Acceptor acceptor;
     private Supplier<List<BridgeUrl>> failoverServers = List::of;
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
@@ -37,11 +37,11 @@ public final class Amqp10Protocol implements Protocol {
     /** Creates a protocol that also accepts bridges and federations from other brokers. */
     public Amqp10Protocol(
             Broker broker, Authenticator authenticator, Amqp10Options options, PeerConnection.Acceptor acceptor) {
-        this(broker, authenticator, options, new ResumableLinkRegistry(broker), acceptor);
+        this(broker, authenticator, options, new LinkNameRegistry(broker), acceptor);
     }
 
     Amqp10Protocol(
-            Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links,
+            Broker broker, Authenticator authenticator, Amqp10Options options, LinkNameRegistry links,
             PeerConnection.Acceptor acceptor) {
         this.acceptor = acceptor;
         this.broker = broker;

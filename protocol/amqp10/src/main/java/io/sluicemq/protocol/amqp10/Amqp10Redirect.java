@@ -100,10 +100,5 @@ public final class Amqp10Redirect implements Protocol {
         public String sign(String text) {
             throw new IllegalStateException("a redirected connection has no broker");
         }
-
-        @Override
-        public void onSuspendedLinksChanged(int links, int deliveries) {
-            throw new IllegalStateException("a redirected connection has no links");
-        }
     }
 }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
@@ -61,7 +62,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     /** The receiver's max-message-size, unsigned; 0 means unlimited. */
     private final long maxMessageBytes;
     private final ArrayDeque<Delivery> pending = new ArrayDeque<>(0);
-    /** Writes the head of {@link #resuming}, or of {@link #pending} if nothing is being resumed. */
+    /** Writes the head of {@link #pending}. */
     private final DeliveryFrameWriter current = new DeliveryFrameWriter(this);
 
     private final LargeMessageConverter converter = new LargeMessageConverter(
@@ -70,8 +71,10 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     private final ConsumerDispositionHandler outcomes = new ConsumerDispositionHandler(this);
 
-    /** Deliveries resumed from the previous link. They are sent first. */
-    private final OutgoingResumeState resuming = new OutgoingResumeState(this);
+    private @Nullable DetachedDeliveries detached;
+
+    /** Whether the peer knew which deliveries it had received when the link ended. */
+    private boolean orderlyEnd;
 
     private @Nullable ResolvedSource node;
     private @Nullable ConsumerHandle consumer;
@@ -140,12 +143,6 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     @Override
-    void restore(@Nullable SuspendedLinkState retained) {
-        resuming.inherit(retained);
-        continueAttach(() -> resuming.restore(!presettles, () -> continueAttach(this::resolve)));
-    }
-
-    @Override
     void resolve() {
         Source requested = remoteAttach().getSource();
         TerminusCallback<ResolvedSource> callback = TerminusCallback.of(found -> {
@@ -168,7 +165,6 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         ConsumerSpec spec = source.consumer(presettles, priority());
         connection().session().consumers().subscribe(spec, this, Callback.of(opened -> {
             consumer = opened;
-            resuming.requeueUndeliverable();
             finishAttach(this::attach);
         }, error -> {
             if (error instanceof BrokerError.NotFound && mayRetry()) {
@@ -214,7 +210,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     private void attach() {
-        attach(resuming.addUnsettledMap(attachResponse())
+        attach(attachResponse()
                 .setSource(requireNonNull(node).response())
                 .setMaxMessageSize(UnsignedLong.valueOf(connection().options().maxMessageBytes())));
         connection().detachedTermini().onReattached(this);
@@ -235,7 +231,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     /** Sets the cumulative number of messages that the queue may dispatch. */
     public final void updateLimit() {
-        requireNonNull(consumer).limit(Math.clamp(limit + returned - resuming.total(), 0, dispatchLimit()));
+        requireNonNull(consumer).limit(Math.clamp(limit + returned, 0, dispatchLimit()));
     }
 
     long dispatchLimit() {
@@ -332,9 +328,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     /** Requeues pending deliveries that exceed the peer's reduced credit (§2.6.7). */
     void requeueSurplus() {
-        int resumed = current.isResumed() ? 1 : 0;
-        long keep =
-                (current.isInProgress() ? 1 - resumed : 0) + Math.max(0, limit - begun - (resuming.size() - resumed));
+        long keep = (current.isInProgress() ? 1 : 0) + remainingCredit();
         long bytes = 0;
         while (pending.size() > keep && !pending.peekLast().settled()) {
             Delivery delivery = pending.pollLast();
@@ -393,7 +387,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     private boolean canBegin() {
-        return current.isInProgress() || hasCredit() && !(pending.isEmpty() && resuming.isEmpty());
+        return current.isInProgress() || hasCredit() && !pending.isEmpty();
     }
 
     /** Returns false to postpone the delivery until the next {@link #sendIfPossible}. */
@@ -426,33 +420,14 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
                     return false;
                 }
                 slice += bytes;
-            } else if (resuming.isEmpty()) {
-                if (tryBegin(pending.peek())) {
-                    slice += sendFrame();
-                } else {
-                    return false;
-                }
-            } else if (resuming.nextHasOutcome()) {
-                sendOutcome();
-            } else if (!resuming.loadNext(this::sendIfPossible)) {
-                return false;
-            } else if (resuming.skipUnreadable()) {
-                updateLimit();
-            } else {
+            } else if (tryBegin(pending.peek())) {
                 slice += sendFrame();
+            } else {
+                return false;
             }
         }
         finishDrainIfDone();
         return false;
-    }
-
-    /** Resumes a delivery that already has an outcome, so that the receiver can forget it (§2.6.13). */
-    private void sendOutcome() {
-        begun++;
-        deliveryCount++;
-        connection().write(session().channel(), resuming.pollOutcome().setHandle(handle()).setDeliveryId(
-                session().nextDeliveryId()));
-        session().frameSent();
     }
 
     @Override
@@ -465,31 +440,25 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         if (!current.isInProgress()) {
             begin();
         }
-        boolean resumed = current.isResumed();
         int length = current.writeFrame();
         if (!current.isInProgress()) {
             deliveryCount++;
-            if (resumed) {
-                resuming.advance();
-            } else {
-                window.add(current.windowBytes());
-                onSent(pending.poll(), current.isSettled());
-            }
+            window.add(current.windowBytes());
+            onSent(pending.poll(), current.isSettled());
         }
         return length == DeliveryFrameWriter.READING ? length : length + Amqp10FrameReader.HEADER_BYTES;
     }
 
     private void begin() {
-        boolean resumed = !resuming.isEmpty();
-        Delivery delivery = resumed ? resuming.nextDelivery() : pending.peek();
+        Delivery delivery = pending.peek();
         boolean settled = presettles(delivery);
         int id = session().nextDeliveryId();
-        long tag = resumed ? resuming.nextTag() : newTag(delivery, id);
-        current.begin(delivery, id, tag, resumed, settled);
+        long tag = newTag(delivery, id);
+        current.begin(delivery, id, tag, settled);
         begun++;
         if (!settled) {
             delivery.releaseMessage();
-            session().sent().add(id, new OutgoingDelivery(this, id, tag, delivery));
+            session().sent().add(id, new OutgoingDelivery(this, id, delivery));
         }
     }
 
@@ -498,7 +467,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     long newTag(Delivery delivery, int deliveryId) {
-        return resuming.newTag(deliveryId);
+        return Integer.toUnsignedLong(deliveryId);
     }
 
     void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
@@ -550,9 +519,6 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     @Override
     public void onAckTimeout(String reason) {
-        if (isClaimReleased()) {
-            forwardAckTimeout(reason);
-        }
         revocation = Amqp10TransactionRegistry.ACK_TIMEOUT;
         connection().transactions().setRollbackOnly(this, revocation);
         if (attached()) {
@@ -560,13 +526,6 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         } else {
             connection().transactions().revoke(this, revocation);
             releaseDetached(LinkEndCause.FAILED);
-        }
-    }
-
-    @Override
-    public void onSuspendedAckTimeout(String reason) {
-        if (resuming.total() > 0 && !pending()) {
-            onAckTimeout(reason);
         }
     }
 
@@ -593,7 +552,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     @Override
     void onEnded(LinkEndCause cause, boolean orderly) {
         converter.close();
-        resuming.onEnded(orderly);
+        orderlyEnd = orderly;
         connection().output().remove(this);
         session().unblock(this);
     }
@@ -624,16 +583,8 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         if (revocation != null) {
             connection().transactions().revoke(this, revocation);
         }
-        if (current.isResumed()) {
-            resuming.advance(); // already in the session's unsettled map
-            current.stop();
-        }
         boolean partly = current.isInProgress();
         current.stop();
-        if (partly && resuming.retainsUnsettled() && session().sent().get(current.id()) != null) {
-            pending.poll(); // already in the session's unsettled map
-            partly = false;
-        }
         while (!pending.isEmpty()) {
             Delivery delivery = pending.poll();
             // The receiver may already have settled a partly sent delivery, or added it to a transaction.
@@ -646,23 +597,54 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
             }
             partly = false;
         }
-        resuming.holdOrReleaseUnsettled();
+        Source source = remoteAttach().getSource();
+        if (endCause() == LinkEndCause.DETACHED && endError() == null && revocation == null && !isStolen()
+                && session().isOpen() && source != null && LinkRetention.survivesDetach(source)) {
+            detached = DetachedDeliveries.hold(this, retentionSeconds(), () -> releaseDetached(LinkEndCause.FAILED));
+        }
+        if (detached == null) {
+            releaseUnsettled();
+        }
         releaseTerminus();
+    }
+
+    /** Settles the deliveries without an outcome. The next link with this name finds them in their queue, in order. */
+    private void releaseUnsettled() {
+        boolean sourceRemains = hasClaim() && revocation == null && endCause() != LinkEndCause.CLOSED
+                && (endCause() != LinkEndCause.FAILED || isStolen());
+        Completion requeued = Completion.of(connection().loop(), _ -> releaseClaim());
+        session().sent().forEach(sent -> {
+            if (sent.link() == this && !sent.isOutcomePending()) {
+                removeUnsettled(sent.id());
+                if (sourceRemains) {
+                    connection().settleLater(sent.delivery(), orderlyEnd ? Outcome.RETURNED : Outcome.REQUEUED,
+                            requeued);
+                } else {
+                    connection().settleLater(sent.delivery(), outcomes.outcomeAtLinkEnd(orderlyEnd));
+                }
+            }
+        });
+        requeued.seal();
     }
 
     @Override
     boolean hasDetachedDeliveries() {
-        return resuming.hasDetached();
+        return detached != null;
     }
 
     @Override
     void releaseDetached(LinkEndCause cause) {
-        resuming.releaseDetached(cause);
+        if (detached != null) {
+            detached.close();
+            detached = null;
+            setEndCause(cause);
+            releaseUnsettled();
+        }
     }
 
     final void removeSettled(OutgoingDelivery sent) {
-        if (session().sent().remove(sent.id()) != null) {
-            resuming.onSettled();
+        if (session().sent().remove(sent.id()) != null && detached != null && detached.onSettled()) {
+            releaseDetached(LinkEndCause.DETACHED);
         }
     }
 
@@ -682,16 +664,12 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     private void releaseTerminus() {
-        resuming.releaseClaim();
         if (node == null) {
             onReleased();
             return;
         }
         ResolvedSource source = node;
         node = null;
-        if (source.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP && endCause() == LinkEndCause.CLOSED) {
-            connection().links().discard(connection().loop(), connection().key(this));
-        }
         endTerminus(source.endsWithSession(), source.response().getExpiryPolicy(),
                 (cause, done) -> connection().termini().onLinkEnded(source, cause, done));
     }

@@ -32,7 +32,6 @@ final class DeliveryFrameWriter {
     private OutputHold hold = OutputHold.NONE;
     private boolean inProgress;
     private boolean first;
-    private boolean resumed;
     private int id;
     private long tag;
     /** Cached, because the delivery must not be accessed after the receiver settles it. */
@@ -47,11 +46,6 @@ final class DeliveryFrameWriter {
 
     boolean isInProgress() {
         return inProgress;
-    }
-
-    /** Returns whether the delivery in progress was first sent on the previous link. */
-    boolean isResumed() {
-        return inProgress && resumed;
     }
 
     /** Returns whether the delivery is sent pre-settled. */
@@ -73,7 +67,7 @@ final class DeliveryFrameWriter {
         return sentBytes;
     }
 
-    void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
+    void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean sentSettled) {
         link.encode(delivery, message);
         hold = link.connection().session().holdOutput(message.largestArray());
         if (message.chunks() != null) {
@@ -81,7 +75,6 @@ final class DeliveryFrameWriter {
         }
         inProgress = true;
         first = true;
-        resumed = resumes;
         id = deliveryId;
         tag = deliveryTag;
         settled = sentSettled;
@@ -106,7 +99,7 @@ final class DeliveryFrameWriter {
         boolean more = length < remaining;
         ByteBuf out = connection.out();
         int start = Amqp10FrameWriter.beginTransfer(
-                out, link.session().channel(), link.handle(), id, tag, first, resumed, settled, more);
+                out, link.session().channel(), link.handle(), id, tag, first, settled, more);
         if (part == null) {
             message.write(position, length, out);
         } else {

@@ -13,7 +13,6 @@ import org.jspecify.annotations.Nullable;
 final class DetachedDeliveries {
 
     private final ConsumerLink link;
-    private final long detachedNanos;
     /** Null if the source has no timeout. */
     private Loop.@Nullable Timer expiry;
 
@@ -21,7 +20,6 @@ final class DetachedDeliveries {
 
     private DetachedDeliveries(ConsumerLink link) {
         this.link = link;
-        this.detachedNanos = link.connection().loop().nanoTime();
     }
 
     /** Returns null if the link has no unsettled deliveries. A positive timeout runs {@code onExpired}. */
@@ -43,14 +41,12 @@ final class DetachedDeliveries {
         return --count == 0;
     }
 
-    /** Frees the link's name and memory; returns the seconds of the source's timeout that have passed. */
-    long close() {
+    /** Frees the link's name and memory. */
+    void close() {
         link.connection().linkNames().remove(link.key(), link);
         link.connection().releaseLinkBytes(link.memoryBytes());
-        if (expiry == null) {
-            return 0;
+        if (expiry != null) {
+            expiry.cancel();
         }
-        expiry.cancel();
-        return TimeUnit.NANOSECONDS.toSeconds(link.connection().loop().nanoTime() - detachedNanos);
     }
 }

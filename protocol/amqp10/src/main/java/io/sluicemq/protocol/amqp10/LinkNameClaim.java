@@ -1,18 +1,14 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.MutableLimit;
-import org.apache.qpid.protonj2.types.transport.DeliveryState;
-import org.jspecify.annotations.Nullable;
 
 /**
- * A link's claim on its name across all connections of its container. The {@link ResumableLinkRegistry} only compares and
+ * A link's claim on its name across all connections of its container. The {@link LinkNameRegistry} only compares and
  * forwards claims.
  *
  * @param loop the connection's event loop
- * @param maxSuspended the user's current limit on suspended links
  */
-record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener listener) {
+record LinkNameClaim(Key key, Loop loop, Listener listener) {
 
     /** Identifies a link between two containers (§2.6.1), scoped by user and virtual host. */
     record Key(String virtualHost, String user, String container, String name, boolean fromPeer) {}
@@ -20,8 +16,7 @@ record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener lis
     /** Called on the connection's event loop. */
     interface Listener {
 
-        /** @param state the state of the previous link, or null */
-        void onGranted(@Nullable SuspendedLinkState state);
+        void onGranted();
 
         /**
          * Called when another link claims the name.
@@ -29,11 +24,5 @@ record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener lis
          * @param granted true if this claim holds the name and must release it; false if it was still waiting
          */
         void onStolen(boolean granted);
-
-        /** A delivery sent by a previous link exceeded the consumer timeout. */
-        void onSuspendedAckTimeout(String reason);
-
-        /** Called when a delivery received by the previous link reaches an outcome. */
-        void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome);
     }
 }

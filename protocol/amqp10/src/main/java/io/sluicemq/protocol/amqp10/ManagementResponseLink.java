@@ -138,7 +138,7 @@ final class ManagementResponseLink extends Amqp10Link implements OutputScheduler
         }
         ByteBuf out = connection().out();
         int start = Amqp10FrameWriter.beginTransfer(
-                out, session().channel(), handle(), deliveryId, deliveryCount, first, false, true, more);
+                out, session().channel(), handle(), deliveryId, deliveryCount, first, true, more);
         out.writeBytes(response, position, length);
         Amqp10FrameWriter.endTransfer(out, start);
         session().frameSent();

@@ -11,16 +11,14 @@ final class OutgoingDelivery {
 
     private final ConsumerLink link;
     private final int id;
-    private final long tag;
     private final Delivery delivery;
     /** Whether an outcome is waiting for a transaction commit or for the queue's confirmation. */
     private boolean outcomePending;
     private boolean remotelySettled;
 
-    OutgoingDelivery(ConsumerLink link, int id, long tag, Delivery delivery) {
+    OutgoingDelivery(ConsumerLink link, int id, Delivery delivery) {
         this.link = link;
         this.id = id;
-        this.tag = tag;
         this.delivery = delivery;
     }
 
@@ -30,10 +28,6 @@ final class OutgoingDelivery {
 
     int id() {
         return id;
-    }
-
-    long tag() {
-        return tag;
     }
 
     Delivery delivery() {

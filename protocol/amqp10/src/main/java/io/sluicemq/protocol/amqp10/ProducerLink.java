@@ -71,7 +71,6 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     private final boolean settlesSecond;
     private final ProducerLinkCredit credit;
 
-    private final IncomingResumeState resumeState = new IncomingResumeState(this);
     private @Nullable ResolvedTarget node;
     private @Nullable PartialDelivery partial;
     /** Null until the first multi-frame delivery. */
@@ -152,12 +151,6 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     @Override
-    void restore(@Nullable SuspendedLinkState state) {
-        resumeState.restore(state);
-        continueAttach(this::resolve);
-    }
-
-    @Override
     void resolve() {
         connection().termini().target(name(), remoteAttach().getTarget(), TerminusCallback.of(found -> {
             node = found;
@@ -172,9 +165,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     private void attach() {
-        Attach response = refusal();
-        unsettledCount = resumeState.addUnsettledMap(response, remoteAttach().getUnsettled(), settlesSecond);
-        attach(response
+        attach(refusal()
                 .setTarget(requireNonNull(node).response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
                         Math.min(connection().options().maxMessageBytes(),
@@ -191,11 +182,6 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (echoDue && credit.remaining() == 0) {
             credit.sendFlow();
         }
-    }
-
-    @Override
-    public void onSuspendedOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
-        resumeState.onOutcome(arrived, outcome);
     }
 
     // ---- credit
@@ -253,11 +239,10 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             }
             ByteBuffer tag = PartialDelivery.tag(transfer);
             if (transfer.getResume()) {
-                partial = resumeState.onFirstTransfer(transfer, tag, settles(transfer));
+                partial = new PartialDelivery(transfer, tag);
+                partial.resumes = true;
+                ignoreResumed(transfer);
                 return;
-            }
-            if (resumeState.isTagInUse(tag)) {
-                throw Amqp10Exception.link(AmqpError.NOT_ALLOWED, "delivery-tag is in use by an unsettled delivery");
             }
             if (!transfer.getMore() && !transfer.getAborted()) {
                 checkSize(length);
@@ -284,11 +269,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         }
         partial.settled |= settles(transfer);
         if (partial.resumes) {
-            if (!transfer.getMore()) {
-                PartialDelivery assembled = partial;
-                partial = null;
-                resumeState.resume(assembled);
-            }
+            ignoreResumed(transfer);
             return;
         }
         if (transfer.getState() != null) {
@@ -297,6 +278,16 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         requireNonNull(partialPayload).add(bytes, at, length);
         if (!transfer.getMore()) {
             partialPayload.finish();
+        }
+    }
+
+    /** The broker's attach lists no unsettled deliveries, so it must ignore every resumed one (§2.7.5, resume). */
+    private void ignoreResumed(Transfer transfer) {
+        if (!transfer.getMore() || transfer.getAborted()) {
+            partial = null;
+            credit.spend();
+            credit.releaseUnused();
+            replenishCredit();
         }
     }
 
@@ -351,7 +342,6 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         }
         IncomingDelivery received = new IncomingDelivery(this, (int) first.getDeliveryId(), tag, settlesSecond(first));
         unsettledCount++;
-        resumeState.onReceived(tag);
         session().received().add(received.id(), received);
         return received;
     }
@@ -652,34 +642,23 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (refusal == null) {
             finish(received, Accepted.getInstance());
         } else if (refusal instanceof BrokerError.Unavailable && endCause() != null) {
-            // The message was blocked and then dropped with its connection; a resuming sender may resend it.
+            // The message was blocked and then dropped with its link, so the sender may resend it.
             finish(received, Released.getInstance());
         } else {
             reportRejection(received, received.tag(), null, Amqp10Error.of(refusal));
         }
     }
 
-    /** Sends or retains the outcome of a delivery. */
+    /** Sends the outcome of a delivery. */
     final void finish(IncomingDelivery received, DeliveryState state) {
         if (received.isSettled()) {
             return;
         }
-        LinkEndCause endCause = endCause();
-        if (endCause != null && endCause != LinkEndCause.CLOSED && received.suspended() != null) {
-            onSuspendedOutcome(received.suspended(), state);
-            return;
-        }
-        if (endCause == LinkEndCause.DETACHED || endCause == LinkEndCause.SESSION_ENDED) {
-            // The peer learns the outcome when it resumes the link.
-            received.outcome(state);
-            return;
-        }
         boolean settles = !received.settlesSecond();
-        if (settles || endCause == LinkEndCause.CLOSED) {
+        if (settles || endCause() != null) {
             removeUnsettled(received);
         } else {
             received.markOutcomeSent();
-            received.outcome(state);
         }
         if (state instanceof Accepted) {
             session().dispositions().acceptIncoming(received.id(), settles);
@@ -688,17 +667,11 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         }
     }
 
-    /** Forgets an inherited delivery that the peer has settled without giving it an ID in this session. */
-    void onInheritedSettled() {
-        unsettledCount--;
-    }
-
     void removeUnsettled(IncomingDelivery received) {
         boolean tooMany = tooManyUnsettled();
         unsettledCount -= received.isSettled() ? 0 : 1;
         received.markSettled();
         session().received().remove(received.id());
-        resumeState.onSettled(received.tag());
         if (tooMany) {
             replenishCredit();
         }
@@ -713,15 +686,13 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                     partial.state, LinkError.DETACH_FORCED, "link ended before the message was fully received");
         }
         dropPartial();
-        if (end == LinkEndCause.CLOSED) {
-            // The peer will never settle these deliveries.
-            session().received().forEach(received -> {
-                if (received.link() == this && received.isOutcomeSent()) {
-                    removeUnsettled(received);
-                }
-            });
-        }
-        resumeState.end(end);
+        // After a closing detach, the pending outcomes are still sent. A sender that reattaches sends its messages again.
+        boolean mayReattach = end == LinkEndCause.DETACHED || end == LinkEndCause.SESSION_ENDED;
+        session().received().forEach(received -> {
+            if (received.link() == this && (mayReattach || received.isOutcomeSent())) {
+                removeUnsettled(received);
+            }
+        });
         credit.close();
     }
 
@@ -736,7 +707,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     @Override
     void cleanUp() {
-        releaseClaim(resumeState.suspendedState());
+        releaseClaim();
         ResolvedTarget target = node;
         if (target == null) {
             onReleased();

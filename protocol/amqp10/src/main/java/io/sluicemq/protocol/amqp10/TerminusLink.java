@@ -10,7 +10,6 @@ import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import java.util.function.BiConsumer;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.Attach;
-import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +25,6 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
     /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
     private @Nullable LinkNameClaim claim;
     private boolean claimGranted;
-    private boolean claimReleased;
     private boolean resolving;
     private @Nullable LinkEndCause endCause;
 
@@ -46,9 +44,6 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
     /** Returns the {@link LinkRetention} of the requested terminus. */
     abstract long retentionSeconds();
 
-    /** Takes over the state of the previous link, which may be null, and calls {@link #continueAttach}. */
-    abstract void restore(@Nullable SuspendedLinkState state);
-
     /** Resolves the terminus. Must eventually call {@link #finishAttach} or {@link #failAttach}. */
     abstract void resolve();
 
@@ -64,8 +59,7 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
             resolve();
             return;
         }
-        claim = new LinkNameClaim(
-                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(), this);
+        claim = new LinkNameClaim(connection().key(this), connection().loop(), this);
         connection().links().claim(connection().loop(), claim);
     }
 
@@ -99,44 +93,18 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
         return claim != null;
     }
 
-    /** If true, the suspended state now belongs to another event loop. */
-    final boolean isClaimReleased() {
-        return claimReleased;
-    }
-
-    /** Frees the name and passes on the suspended state, if any. The link must have no requests in flight. */
-    final void releaseClaim(@Nullable SuspendedLinkState state) {
+    /** Frees the name. The link must have no requests in flight. */
+    final void releaseClaim() {
         if (claimGranted) {
             claimGranted = false;
-            claimReleased = true;
-            connection().links().release(connection().loop(), requireNonNull(claim), state);
+            connection().links().release(connection().loop(), requireNonNull(claim));
         }
     }
 
-    /** Forwards a late outcome to the current owner of the suspended state. */
-    final void forwardOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-        connection().links().outcome(connection().loop(), requireNonNull(claim).key(), delivery, outcome);
-    }
-
-    /** Forwards a consumer timeout to the current owner of the suspended state. */
-    final void forwardAckTimeout(String reason) {
-        connection().links().ackTimeout(connection().loop(), requireNonNull(claim).key(), reason);
-    }
-
     @Override
-    public void onSuspendedAckTimeout(String reason) {
-        throw new IllegalStateException("this link type has no suspended outgoing deliveries");
-    }
-
-    @Override
-    public void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-        throw new IllegalStateException("this link type has no suspended incoming deliveries");
-    }
-
-    @Override
-    public final void onGranted(@Nullable SuspendedLinkState state) {
+    public final void onGranted() {
         claimGranted = true;
-        restore(state);
+        continueAttach(this::resolve);
     }
 
     @Override

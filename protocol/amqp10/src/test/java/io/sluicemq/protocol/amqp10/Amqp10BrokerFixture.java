@@ -52,7 +52,7 @@ final class Amqp10BrokerFixture {
     final SimulatedDisk disk = new SimulatedDisk();
     final BrokerEngine broker;
     /** Shared by all connections. */
-    final ResumableLinkRegistry links;
+    final LinkNameRegistry links;
 
     Amqp10BrokerFixture() {
         this(AddressSettings.NONE);
@@ -66,7 +66,7 @@ final class Amqp10BrokerFixture {
                         .withAddressSettings(settings),
                 IntStream.range(0, 2).mapToObj(loops::get).toList(),
                 BackgroundJournal.open(loops, disk, RecoveredBrokerState::open));
-        links = new ResumableLinkRegistry(broker);
+        links = new LinkNameRegistry(broker);
     }
 
     void declareQueue(String name, Map<String, Object> arguments) {

@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp10;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
@@ -136,7 +135,7 @@ public final class Amqp10SessionFuzzer {
     private void assertNoLeaks() {
         BrokerCounters now = lab.counters();
         // Links of non-expiring subscriptions legitimately retain deliveries.
-        long unsettled = Math.max(0, now.unsettledMessages() - now.get(Counter.SUSPENDED_DELIVERIES));
+        long unsettled = now.unsettledMessages();
         long left = now.connections() + now.channels() + now.consumers() + unsettled + now.parkedMessages();
         if (left > 0 || now.readyMessages() + now.unsettledMessages() == 0 && now.messageBytes() > 0) {
             throw new AssertionError("leaked resources: " + now);

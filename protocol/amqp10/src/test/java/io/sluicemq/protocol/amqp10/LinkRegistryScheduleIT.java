@@ -62,11 +62,8 @@ class LinkRegistryScheduleIT {
                 case Transfer transfer -> {
                     long tag = ByteBuffer.wrap(transfer.getDeliveryTag().tagBytes()).getLong();
                     String text = Amqp10TestPeer.text(frame.payload());
-                    if (transfer.getResume()) {
-                        assertThat(unsettled).as("resumed").containsEntry(tag, text);
-                    } else {
-                        assertThat(unsettled.put(tag, text)).as("a tag that is in use").isNull();
-                    }
+                    assertThat(transfer.getResume()).isFalse();
+                    assertThat(unsettled.put(tag, text)).as("a tag that is in use").isNull();
                     client.held.put(transfer.getDeliveryId(), tag);
                 }
                 case Detach detach -> {
@@ -75,13 +72,8 @@ class LinkRegistryScheduleIT {
                     client.peer.send(new Detach().setHandle(0).setClosed(true));
                 }
                 case Attach answer -> {
-                    // Deliveries missing from the broker's map were settled or requeued.
-                    Set<Long> known = new HashSet<>();
-                    if (answer.getUnsettled() != null) {
-                        answer.getUnsettled().keySet().forEach(
-                                tag -> known.add(ByteBuffer.wrap(tag.asByteArray()).getLong()));
-                    }
-                    unsettled.keySet().retainAll(known);
+                    assertThat(answer.getUnsettled()).isNull();
+                    unsettled.clear();
                 }
                 default -> {}
             }

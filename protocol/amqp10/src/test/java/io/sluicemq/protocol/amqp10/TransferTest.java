@@ -290,7 +290,7 @@ class TransferTest {
 
     /** C049. */
     @Test
-    void shouldDetachResumableLinkForDuplicateUnsettledTag() {
+    void shouldAcceptARepeatedTagOfAnUnsettledDelivery() {
         Attach attach = Amqp10TestPeer.sender(0, "s", "q").setReceiverSettleMode(ReceiverSettleMode.SECOND);
         peer.send(attach.setTarget(new Target().setAddress("q").setExpiryPolicy(TerminusExpiryPolicy.NEVER)));
         peer.expect(Attach.class);
@@ -300,9 +300,8 @@ class TransferTest {
         byte[] second = Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1).setDeliveryTag(new byte[] {7}),
                 Amqp10TestPeer.message("b"));
         peer.send(first, second);
-        peer.expectDetach(AmqpError.NOT_ALLOWED);
-        peer.frames();
-        assertThat(lab.counters().readyMessages()).isEqualTo(1);
+        assertThat(peer.frames()).noneMatch(frame -> frame.performative() instanceof Detach);
+        assertThat(lab.counters().readyMessages()).isEqualTo(2);
     }
 
     /** C049. */

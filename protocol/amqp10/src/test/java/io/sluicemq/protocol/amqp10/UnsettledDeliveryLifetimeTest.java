@@ -7,7 +7,6 @@ import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.types.Binary;
@@ -169,21 +168,6 @@ class UnsettledDeliveryLifetimeTest {
         assertThat(applied).isCompleted();
         pass(ACK_MILLIS);
         assertMessages(0, 1);
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void shouldTimeOutDeliveriesOfSuspendedLink(boolean resumed) {
-        receive(receiver("timed", true));
-        peer.dropConnection();
-        if (resumed) {
-            Amqp10TestPeer.connected(lab, 0)
-                    .send(receiver("timed", true)
-                            .setUnsettled(Collections.singletonMap(new Binary(new byte[8]), null)));
-        }
-        assertMessages(0, 1);
-        pass(ACK_MILLIS);
-        assertMessages(1, 0);
     }
 
     @Test

@@ -55,6 +55,11 @@ public record StoredSettings(
                 throw new IllegalArgumentException(
                         "expected format " + FORMAT + ", found '" + json.path("format") + "'");
             }
+            // Earlier versions had this limit for users and groups.
+            for (String accounts : List.of("users", "groups")) {
+                json.path("configuration").path(accounts).findParents("max-suspended-links")
+                        .forEach(account -> ((ObjectNode) account).remove("max-suspended-links"));
+            }
             // Earlier versions did not write these fields.
             json.withArrayProperty("policies");
             json.path("virtual-hosts").forEach(host -> {

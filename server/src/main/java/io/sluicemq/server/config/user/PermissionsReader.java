@@ -19,9 +19,6 @@ public final class PermissionsReader {
     public static UserLimits limits(ConfigValues user) {
         Map<UserLimit, Long> limits = new EnumMap<>(UserLimit.class);
         UserConfigKeys.USER_LIMITS.forEach((limit, option) -> limits.put(limit, user.get(option)));
-        if (user.has(UserConfigKeys.STORED_MAX_KEPT_LINKS) && !user.has(UserConfigKeys.USER_MAX_SUSPENDED_LINKS)) {
-            limits.put(UserLimit.SUSPENDED_LINKS, user.get(UserConfigKeys.STORED_MAX_KEPT_LINKS));
-        }
         return new UserLimits(limits);
     }
 

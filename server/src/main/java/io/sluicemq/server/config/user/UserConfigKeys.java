@@ -164,19 +164,11 @@ public final class UserConfigKeys {
             .atLeast(1L)
             .defaultsTo(Quota.UNLIMITED);
 
-    public static final Option<Long> USER_MAX_SUSPENDED_LINKS = Option.of(
-            "max-suspended-links",
-            OptionType.LONG.orNone(Quota.UNLIMITED),
-            "Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.")
-            .atLeast(0L)
-            .defaultsTo(Quota.UNLIMITED);
-
     public static final Map<UserLimit, Option<Long>> USER_LIMITS = Collections.unmodifiableMap(new EnumMap<>(Map.of(
             UserLimit.CONNECTIONS, USER_MAX_CONNECTIONS,
             UserLimit.CHANNELS, USER_MAX_CHANNELS,
             UserLimit.QUEUES, USER_MAX_QUEUES,
-            UserLimit.MESSAGE_BYTES, USER_MAX_MESSAGE_SIZE,
-            UserLimit.SUSPENDED_LINKS, USER_MAX_SUSPENDED_LINKS)));
+            UserLimit.MESSAGE_BYTES, USER_MAX_MESSAGE_SIZE)));
 
     public static final ConfigSectionList USERS = new ConfigSectionList(
             "users",
@@ -187,15 +179,14 @@ public final class UserConfigKeys {
                     USER_NO_PASSWORD,
                     USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
-                    USER_MAX_MESSAGE_SIZE, USER_MAX_SUSPENDED_LINKS));
+                    USER_MAX_MESSAGE_SIZE));
 
     public static final ConfigSectionList GROUPS = new ConfigSectionList(
             "groups",
             "[Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.",
             USER_NAME,
             new ConfigSection("GROUP", "One group.", USER_NAME, USER_LINK, USER_ROLE, USER_PERMISSIONS,
-                    USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
-                    USER_MAX_SUSPENDED_LINKS));
+                    USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE));
 
     public static final Option<Path> USERS_FILE = Option.of(
             "users-file",
@@ -223,9 +214,12 @@ public final class UserConfigKeys {
     public static final Option<String> STORED_TAGS =
             Option.of("tags", OptionType.STRING, "Comma-separated labels that the HTTP API reports.");
 
-    public static final Option<Long> STORED_MAX_KEPT_LINKS = Option.of(
-            "max-kept-links", USER_MAX_SUSPENDED_LINKS.type(), "The key under which `max-suspended-links` was stored.")
-            .atLeast(0L);
+    /** Earlier versions stored this key and the next one. The file loses them when it is next written. */
+    private static final Option<Long> STORED_MAX_KEPT_LINKS =
+            Option.of("max-kept-links", OptionType.LONG.orNone(Quota.UNLIMITED), "Obsolete.");
+
+    private static final Option<Long> STORED_MAX_SUSPENDED_LINKS =
+            Option.of("max-suspended-links", STORED_MAX_KEPT_LINKS.type(), "Obsolete.");
 
     public static final ConfigSectionList STORED_USERS = new ConfigSectionList(
             "users",
@@ -235,7 +229,15 @@ public final class UserConfigKeys {
                     STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
-                    USER_MAX_SUSPENDED_LINKS, STORED_MAX_KEPT_LINKS));
+                    STORED_MAX_SUSPENDED_LINKS, STORED_MAX_KEPT_LINKS));
+
+    public static final ConfigSectionList STORED_GROUPS = new ConfigSectionList(
+            "groups",
+            "Stored groups.",
+            USER_NAME,
+            new ConfigSection("GROUP", "One group.", USER_NAME, USER_LINK, USER_ROLE, USER_PERMISSIONS,
+                    USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
+                    STORED_MAX_SUSPENDED_LINKS));
 
     public static final Option<String> DECOY_SECRET = Option.of(
             "decoy-secret",
@@ -244,7 +246,7 @@ public final class UserConfigKeys {
             .secret();
 
     public static final ConfigSection USERS_FILE_ROOT =
-            new ConfigSection("", "The users.", DECOY_SECRET, STORED_USERS, GROUPS);
+            new ConfigSection("", "The users.", DECOY_SECRET, STORED_USERS, STORED_GROUPS);
 
     private UserConfigKeys() {}
 

@@ -1,7 +1,6 @@
 package io.sluicemq.hostile.fuzz;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -95,7 +94,7 @@ final class FuzzedBroker {
         loops.runAll();
         BrokerCounters left = counters();
         if (left.connections() != 0 || left.channels() != 0 || left.consumers() != 0 || left.parkedMessages() != 0
-                || left.unsettledMessages() > left.get(Counter.SUSPENDED_DELIVERIES) || left.messageBytes() < 0) {
+                || left.unsettledMessages() != 0 || left.messageBytes() < 0) {
             throw new AssertionError("leaked resources: " + left);
         }
     }

@@ -81,15 +81,13 @@ public final class Amqp10FrameWriter {
      * Starts a transfer frame (§2.7.5). The caller writes the payload and then calls {@link #endTransfer}.
      *
      * @param first whether this is the delivery's first frame, which carries the 8-byte tag and message-format 0
-     * @param resume whether the delivery was first sent on a previous link
      * @return the frame's start offset
      */
     public static int beginTransfer(
-            ByteBuf out, int channel, int handle, int deliveryId, long deliveryTag, boolean first, boolean resume,
+            ByteBuf out, int channel, int handle, int deliveryId, long deliveryTag, boolean first,
             boolean settled, boolean more) {
-        boolean resumes = first && resume;
         int start = begin(out, channel, TRANSFER);
-        int list = list(out, resumes ? 9 : more ? 6 : 5);
+        int list = list(out, more ? 6 : 5);
         uint(out, handle);
         uint(out, deliveryId);
         if (first) {
@@ -102,12 +100,7 @@ public final class Amqp10FrameWriter {
             out.writeByte(NULL);
         }
         bool(out, settled);
-        if (resumes) {
-            bool(out, more);
-            out.writeByte(NULL);
-            out.writeByte(NULL);
-            bool(out, true);
-        } else if (more) {
+        if (more) {
             bool(out, true);
         }
         endList(out, list);

@@ -7,9 +7,8 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the retention time of a suspended link from its terminus expiry policy and timeout (part 3, §3.5.3, §3.5.4).
- * Nothing is retained for dynamic nodes, which end with the connection, or for shared subscriptions, whose unsettled
- * deliveries go to the other consumers.
+ * Derives how long a terminus outlives its link from its expiry policy and timeout (part 3, §3.5.3, §3.5.4). This does not
+ * apply to dynamic nodes, which end with the connection, or to shared subscriptions, which no single link owns.
  */
 public final class LinkRetention {
 
@@ -21,7 +20,7 @@ public final class LinkRetention {
 
     private LinkRetention() {}
 
-    /** Returns the retention time, {@link #FOREVER}, or 0 if the state does not outlive the connection. */
+    /** Returns the retention time, {@link #FOREVER}, or 0 if the source does not outlive the connection. */
     public static long seconds(Source requested) {
         return requested.isDynamic() || TopicSubscriptionResolver.has(requested, TopicSubscriptionResolver.SHARED)
                 ? 0

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.PortableMessage.Body;
@@ -462,7 +463,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     /** Settles a delivery in a later iteration, which is safe while its queue is dispatching. */
     public final void settleLater(Delivery delivery, Delivery.Outcome outcome) {
-        lateSettlements.add(delivery, outcome);
+        lateSettlements.add(delivery, outcome, null);
+    }
+
+    /** Like {@link #settleLater(Delivery, Delivery.Outcome)}, as a further step of {@code completion}. */
+    public final void settleLater(Delivery delivery, Delivery.Outcome outcome, Completion completion) {
+        completion.addPending();
+        lateSettlements.add(delivery, outcome, completion);
     }
 
     // ---- closing

@@ -193,7 +193,7 @@ public final class LargeMessageConverter {
     private static final class ConvertedDelivery extends ForwardingDelivery {
         private final BodyConversion.Context context;
         private @Nullable Message message;
-        // Only the context's loop accesses these, although a resumed link reloads and settles on its own loop.
+        // Only the context's loop accesses these.
         private @Nullable ConvertedBody body;
         private boolean ended;
 
