@@ -399,12 +399,18 @@ final class AddressResolver {
         }
     }
 
+    /** Unlike a user's subscription, such a queue is shared topology that needs the configure permission. */
+    private boolean hasNamedTopicQueue(String name) {
+        return host.table().address(name) instanceof Address<QueueProxy> address
+                && address.multicastQueues().exists(queue -> queue.ownership().equals(Ownership.ADDRESS_QUEUE));
+    }
+
     /** A new queue has the only routing type of its address, or else the type that the client requested. */
     private void create(QualifiedName name, @Nullable RoutingType requested, boolean autoCreate,
             Callback<@Nullable Void> callback) {
         String address = name.address();
         boolean sameName = address.equals(name.queue());
-        boolean topic = isDeclaredTopic(address) || isExchange(address)
+        boolean topic = isDeclaredTopic(address) || isExchange(address) || hasNamedTopicQueue(address)
                 || configuredType(address) == RoutingType.MULTICAST && !isDefined(address);
         boolean anycast = requested == null
                 ? !topic && (sameName || supports(address, RoutingType.ANYCAST))
