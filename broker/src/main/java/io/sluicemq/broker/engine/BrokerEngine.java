@@ -19,6 +19,7 @@ import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
@@ -69,7 +70,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -240,7 +240,7 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** @param worker runs the steps of an import that would delay an event loop */
-    public VirtualHostStore virtualHostStore(Executor worker) {
+    public VirtualHostStore virtualHostStore(BackgroundWorker worker) {
         return new EngineHostStore(
                 this, hosts, contexts, journal, queueIds, checkpoints, worker);
     }

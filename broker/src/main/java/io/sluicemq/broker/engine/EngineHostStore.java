@@ -6,6 +6,7 @@ import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostCopy.State;
 import io.sluicemq.api.placement.VirtualHostSize;
 import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -19,12 +20,12 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.function.Function;
 
 /** Checks the state of a copy and runs the steps of each operation on it. Immutable. */
 record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, Journal journal,
-        ConcurrentCounter queueIds, CheckpointCoordinator checkpoints, Executor worker) implements VirtualHostStore {
+        ConcurrentCounter queueIds, CheckpointCoordinator checkpoints, BackgroundWorker worker)
+        implements VirtualHostStore {
 
     @Override
     public Map<String, VirtualHostCopy> copies() {
@@ -63,13 +64,13 @@ record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, Loop
 
     @Override
     public CompletableFuture<Long> freeBytes() {
-        return CompletableFuture.supplyAsync(() -> {
+        return worker.submit(() -> {
             try {
                 return journal.freeBytes();
             } catch (IOException e) {
                 throw new IllegalStateException("cannot determine the free disk space: " + e.getMessage(), e);
             }
-        }, worker);
+        });
     }
 
     @Override

@@ -78,7 +78,10 @@ public final class HostExport implements VirtualHostStore.Export {
                 .thenCompose(first -> barrier()
                         .thenCompose(_ -> host.placement().whenIdle())
                         .thenCompose(_ -> HostSnapshot.take(host, contexts, true))
-                        .thenAcceptAsync(second -> onSnapshot(first, second), home.loop::execute))
+                        .thenCompose(second -> BatchedLoopQuery.query(home.loop, () -> {
+                            onSnapshot(first, second);
+                            return second;
+                        })))
                 .exceptionally(failure -> {
                     size.completeExceptionally(failure);
                     return null;

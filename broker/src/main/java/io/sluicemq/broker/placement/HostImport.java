@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -22,7 +23,6 @@ import io.sluicemq.store.disk.RecordVersion;
 import java.nio.ByteBuffer;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.zip.CRC32C;
 import org.agrona.collections.Long2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +44,7 @@ public final class HostImport implements VirtualHostStore.Import {
     private final Journal journal;
     private final ConcurrentCounter queueIds;
     private final JournalReplayer state;
-    private final Executor worker;
+    private final BackgroundWorker worker;
     private final Installer installer;
     /** Protects the message records until the state tells how often to retain each. */
     private final SegmentPin pin;
@@ -69,7 +69,7 @@ public final class HostImport implements VirtualHostStore.Import {
 
     /** @param worker runs the steps whose duration grows with the size of the virtual host */
     public HostImport(LoopContext context, Journal journal, ConcurrentCounter queueIds, AddressSettings settings,
-            Executor worker, Installer installer) {
+            BackgroundWorker worker, Installer installer) {
         this.context = context;
         this.journal = journal;
         this.queueIds = queueIds;
@@ -227,7 +227,7 @@ public final class HostImport implements VirtualHostStore.Import {
             }
             closed = true;
             return requireNonNull(secret);
-        }).thenComposeAsync(this::install, worker);
+        }).thenCompose(hostSecret -> worker.submit(() -> install(hostSecret))).thenCompose(installed -> installed);
     }
 
     private CompletableFuture<Void> install(UUID hostSecret) {

@@ -374,7 +374,7 @@ class ShardMoveTest {
         publish(declare("a", "q", Map.of()), "q", PERSISTENT, "small", large);
 
         succeed("move / b");
-        String next = shards.broker("b2").shards().isPresent() ? "b3" : "b2";
+        String next = "b2";
         shards.broker("b").cluster().orElseThrow().transfer(next);
         eventually(() -> assertThat(shards.broker(next).shards().map(each -> each.unavailable("a") == null))
                 .contains(true));
