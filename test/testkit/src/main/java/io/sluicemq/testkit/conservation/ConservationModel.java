@@ -38,6 +38,7 @@ final class ConservationModel {
         private final String address;
         private final boolean persistent;
         private boolean confirmed;
+        private boolean retried;
         State state;
 
         private Copy(String description, String consumer, String address, boolean persistent, State state) {
@@ -118,13 +119,19 @@ final class ConservationModel {
         if (!allowed) {
             wrongDeliveries.add("unexpected: " + copy + " was delivered");
         }
+        copy.retried |= copy.state == State.DEAD_LETTERED;
         copy.state = State.HELD;
         return copy;
     }
 
     void onRestart() {
         lastIdBeforeRestart = lastId;
-        messages.values().forEach(copies -> copies.values().forEach(copy -> copy.confirmed &= copy.persistent));
+        messages.values().forEach(copies -> copies.values().forEach(copy -> {
+            copy.confirmed &= copy.persistent;
+            if (copy.retried && copy.state == State.QUEUED) {
+                copy.state = State.DEAD_LETTERED; // delivery does not wait until the retry is durable
+            }
+        }));
     }
 
     /** Returns what is wrong if the broker stores only these messages. */
