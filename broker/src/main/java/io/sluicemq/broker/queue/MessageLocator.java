@@ -237,11 +237,11 @@ final class MessageLocator {
         };
     }
 
-    /** Deferred messages expire at once and pass on in order, so the count of expired messages numbers them. */
+    /** Deferred messages expire at once and pass on in order, so the count of moved messages numbers them. */
     private SortedSection<Integer> leaving() {
         DeadLetterBacklog backlog = queue.dequeue.deadLetterBacklog();
         List<DeadLetterBacklog.WaitingDeadLetter> all = backlog.all();
-        long first = Integer.MAX_VALUE + queue.dequeue.removals().getOrDefault(RemovalReason.EXPIRED, 0L) - all.size();
+        long first = Integer.MAX_VALUE + queue.dequeue.removals().getOrDefault(RemovalReason.MOVED, 0L) - all.size();
         Function<Integer, Key> key = index -> new Key(LEAVING_KEY, first + index);
         return new SortedSection<>(IntStream.range(0, all.size()).iterator(), key, index -> {
             DeadLetterBacklog.WaitingDeadLetter each = all.get(index);

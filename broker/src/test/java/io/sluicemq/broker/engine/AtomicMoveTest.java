@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -37,6 +38,8 @@ class AtomicMoveTest {
 
         client.settles(client.gets("target"), Delivery.Outcome.ACCEPTED);
 
+        assertThat(broker.counters().removals())
+                .isEqualTo(Map.of(RemovalReason.ACKNOWLEDGED, 1L, RemovalReason.MOVED, 1L));
         assertOneCopyAfterACrash();
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -63,7 +64,9 @@ public final class DequeueHandler {
      * @param completion has one obligation met when the removal is final; may be null
      */
     public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, @Nullable Completion completion) {
-        countRemoved(reason, 1);
+        // A deferral queue uses expiry to pass its messages on to their address.
+        boolean passesOn = reason == RemovalReason.EXPIRED && queue.role() == QueueRole.DEFERRAL;
+        countRemoved(passesOn ? RemovalReason.MOVED : reason, 1);
         if (!entry.isDelivering()) { // a pre-settled entry has yet to reach its consumer
             entry.markRemoved();
         }
@@ -72,7 +75,7 @@ public final class DequeueHandler {
         }
         if (reason == RemovalReason.ACKNOWLEDGED) {
             queue.rates.countAcknowledged();
-        } else if (reason == RemovalReason.EXPIRED) {
+        } else if (reason == RemovalReason.EXPIRED && !passesOn) {
             queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, entry.message, DeadLetterEvent.Reason.EXPIRED);
         }
         // A commit takes over the capacity only if the queue had no dead-letter address when it was admitted.
