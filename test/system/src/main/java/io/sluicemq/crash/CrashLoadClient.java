@@ -23,6 +23,12 @@ public interface CrashLoadClient {
         return factory(port).newConnection();
     }
 
+    static Connection connect(int port, String virtualHost) throws IOException, TimeoutException {
+        ConnectionFactory factory = factory(port);
+        factory.setVirtualHost(virtualHost);
+        return factory.newConnection();
+    }
+
     static ConnectionFactory factory(int port) {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setHost("127.0.0.1");

@@ -23,10 +23,11 @@ final class Amqp010HistoryClient implements HistoryClient {
     private volatile JMSException failure;
 
     /** @param synchronous whether each send waits for the broker; otherwise only a commit confirms a message */
-    Amqp010HistoryClient(int port, String queue, boolean synchronous)
+    Amqp010HistoryClient(int port, String virtualHost, String queue, boolean synchronous)
             throws JMSException, QpidException, URLSyntaxException {
         synchronized (FailoverJmsLibrary.QPID_VERSION_LOCK) {
-            connection = new AMQConnection("amqp://anonymous:none@/?" + (synchronous ? "sync_publish='all'&" : "")
+            connection = new AMQConnection("amqp://anonymous:none@/" + virtualHost.replace("/", "") + "?"
+                    + (synchronous ? "sync_publish='all'&" : "")
                     + "failover='nofailover'&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
         }
         try {

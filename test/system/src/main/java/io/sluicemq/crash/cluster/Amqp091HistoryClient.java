@@ -21,9 +21,9 @@ final class Amqp091HistoryClient implements HistoryClient {
     private final String queue;
     private BlockingQueue<Delivery> deliveries;
 
-    Amqp091HistoryClient(int port, String queue) throws IOException, TimeoutException {
+    Amqp091HistoryClient(int port, String virtualHost, String queue) throws IOException, TimeoutException {
         this.queue = queue;
-        connection = CrashLoadClient.connect(port);
+        connection = CrashLoadClient.connect(port, virtualHost);
         confirming = connection.createChannel();
         confirming.confirmSelect();
         transacted = connection.createChannel();

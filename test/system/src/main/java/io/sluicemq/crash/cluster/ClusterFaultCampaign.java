@@ -79,13 +79,13 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         Path directory = Files.createTempDirectory("sluicemq-cluster-");
         out.println("Running in " + directory + " with seed " + seed);
         var random = new Random(seed);
-        Map<String, HistoryClient.Factory> selected = HistoryClients.withoutFailover();
+        Map<String, HistoryClient.Factory> selected = HistoryClients.withoutFailover("/");
         selected.putAll(HistoryClients.withFailover());
         selected.keySet().removeIf(clients.asMatchPredicate().negate());
         if (selected.isEmpty()) {
             throw new CommandLine.ParameterException(new CommandLine(this), "--clients matches no client");
         }
-        var load = new HistoryWorkload.Profile(selected, pauseMillis * selected.size(), Integer.MAX_VALUE);
+        var load = new HistoryWorkload.Profile("/", selected, pauseMillis * selected.size(), Integer.MAX_VALUE);
         try {
             for (int i = 0; i < Math.min(layouts.size(), rounds); i++) {
                 out.println("Layout " + layouts.get(i) + " with the clients " + String.join(", ", selected.keySet()));
@@ -157,7 +157,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
                 long confirmed = workload.audit(auditor);
                 cluster.await("the journals are identical", () -> compareJournals(cluster));
                 out.printf("audit: %,d confirmed copies delivered; the journals are identical%n", confirmed);
-                workload.resumeProducers();
+                workload.resume();
             }
         }
     }

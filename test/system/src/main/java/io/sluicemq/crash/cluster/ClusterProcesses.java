@@ -320,7 +320,7 @@ final class ClusterProcesses implements AutoCloseable {
                 directory.resolve("client-threads.txt").toAbsolutePath().toString(), ThreadDumpFormat.TEXT_PLAIN);
         for (String node : processes.keySet()) {
             signal(node, "QUIT");
-            for (String subject : List.of("cluster", "links", "queues", "consumers", "connections", "why")) {
+            for (String subject : List.of("cluster", "shards", "links", "queues", "consumers", "connections", "why")) {
                 try {
                     JsonNode json = AdminSocketClient.request(data(node), "GET", "/api/" + subject, null).json();
                     Files.writeString(directory.resolve(node + "-" + subject + ".json"), json.toPrettyString());

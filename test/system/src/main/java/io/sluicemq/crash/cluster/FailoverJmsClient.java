@@ -17,14 +17,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
-import org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory;
 import org.apache.qpid.client.AMQConnection;
 
 /**
@@ -48,9 +45,6 @@ final class FailoverJmsClient implements HistoryClient {
             return new byte[] {1};
         }
     }
-
-    /** The decisions of all clients to roll back. A shard that was down at the time still has such a branch. */
-    private static final Set<String> ROLLED_BACK = ConcurrentHashMap.newKeySet();
 
     private interface JmsCall {
         void run() throws JMSException;
@@ -280,7 +274,6 @@ final class FailoverJmsClient implements HistoryClient {
         if (xa == null) {
             untilConnectionCloses(transacted::rollback);
         } else if (branch != null) {
-            ROLLED_BACK.add(new String(branch.getGlobalTransactionId(), StandardCharsets.UTF_8));
             try {
                 if (associated) {
                     end(XAResource.TMFAIL);
@@ -296,19 +289,6 @@ final class FailoverJmsClient implements HistoryClient {
                 }
             }
             branch = null;
-        }
-    }
-
-    /** Does what a transaction manager's periodic recovery does. */
-    static void recoverBranches(int port) throws JMSException, XAException {
-        try (var factory = new ActiveMQXAConnectionFactory("tcp://127.0.0.1:" + port);
-                XAConnection connection = factory.createXAConnection()) {
-            XAResource resource = connection.createXASession().getXAResource();
-            for (Xid xid : resource.recover(XAResource.TMSTARTRSCAN)) {
-                if (ROLLED_BACK.contains(new String(xid.getGlobalTransactionId(), StandardCharsets.UTF_8))) {
-                    resource.rollback(xid);
-                }
-            }
         }
     }
 

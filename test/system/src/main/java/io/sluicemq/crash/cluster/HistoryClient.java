@@ -5,6 +5,11 @@ import java.util.List;
 /** One connection of a client library. */
 interface HistoryClient {
     String EXCHANGE = "amq.direct";
+
+    /** A topic is the one kind of exchange that every Jakarta Messaging client can address. */
+    List<String> EXCHANGES = List.of(EXCHANGE, "amq.topic");
+
+    String ORDERED = "ordered.";
     int RECEIVE_MILLIS = 200;
 
     /** Connects a client that publishes with the queue's name as the routing key and consumes from the queue. */
@@ -25,7 +30,12 @@ interface HistoryClient {
 
     /** Whether the name is that of a queue which must keep the order of each producer's connection. */
     static boolean isOrdered(String name) {
-        return name.startsWith("home.");
+        return name.startsWith(ORDERED);
+    }
+
+    /** Returns the user name that selects a virtual host for an anonymous client; null for the default. */
+    static String anonymousUser(String virtualHost) {
+        return virtualHost.equals("/") ? null : virtualHost + ":";
     }
 
     record Received(byte[] body, boolean redelivered) {}

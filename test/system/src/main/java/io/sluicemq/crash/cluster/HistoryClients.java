@@ -9,14 +9,16 @@ final class HistoryClients {
     private HistoryClients() {}
 
     /** One client for each protocol. The application opens a new connection after an error. */
-    static Map<String, HistoryClient.Factory> withoutFailover() {
+    static Map<String, HistoryClient.Factory> withoutFailover(String virtualHost) {
         Map<String, HistoryClient.Factory> clients = new LinkedHashMap<>();
-        clients.put("amqp091", (ports, queue, _) -> new Amqp091HistoryClient(ports.getFirst(), queue));
-        clients.put("amqp010", (ports, queue, _) -> new Amqp010HistoryClient(ports.getFirst(), queue, true));
-        clients.put("amqp10", (ports, queue, _) -> JakartaHistoryClient.amqp10(ports.getFirst(), queue));
-        clients.put("core", (ports, queue, _) -> JakartaHistoryClient.core(ports.getFirst(), queue));
-        clients.put("openwire", (ports, queue, _) -> JakartaHistoryClient.openWire(ports.getFirst(), queue));
-        clients.put("stomp", (ports, queue, _) -> new StompHistoryClient(ports.getFirst(), queue));
+        clients.put("amqp091", (ports, queue, _) -> new Amqp091HistoryClient(ports.getFirst(), virtualHost, queue));
+        clients.put("amqp010",
+                (ports, queue, _) -> new Amqp010HistoryClient(ports.getFirst(), virtualHost, queue, true));
+        clients.put("amqp10", (ports, queue, _) -> JakartaHistoryClient.amqp10(ports.getFirst(), virtualHost, queue));
+        clients.put("core", (ports, queue, _) -> JakartaHistoryClient.core(ports.getFirst(), virtualHost, queue));
+        clients.put("openwire",
+                (ports, queue, _) -> JakartaHistoryClient.openWire(ports.getFirst(), virtualHost, queue));
+        clients.put("stomp", (ports, queue, _) -> new StompHistoryClient(ports.getFirst(), virtualHost, queue));
         return clients;
     }
 

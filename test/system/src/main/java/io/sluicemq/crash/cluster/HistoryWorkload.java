@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -20,6 +21,7 @@ import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
@@ -39,7 +41,8 @@ final class HistoryWorkload implements AutoCloseable {
      * @param maxPauseMillis the longest pause of a client between two operations
      * @param maxOperations the most operations before a client replaces its connection
      */
-    record Profile(Map<String, HistoryClient.Factory> clients, int maxPauseMillis, int maxOperations) {}
+    record Profile(String virtualHost, Map<String, HistoryClient.Factory> clients, int maxPauseMillis,
+            int maxOperations) {}
 
     private final ClusterProcesses cluster;
     private final Profile profile;
@@ -60,8 +63,14 @@ final class HistoryWorkload implements AutoCloseable {
     /** The same counters, by message ID. */
     private final Map<Long, AtomicLong> lastConsumedBySender = new ConcurrentHashMap<>();
 
+    /** The numbers of clients that are within an operation or its recovery. */
+    private final AtomicInteger activeProducers = new AtomicInteger();
+
+    private final AtomicInteger activeConsumers = new AtomicInteger();
+
     private volatile CountDownLatch allResumed = new CountDownLatch(0);
-    private volatile boolean auditing;
+    private volatile boolean producersPaused;
+    private volatile boolean consumersPaused;
     private volatile boolean closed;
 
     // Guarded by this object. A queue has one consumer at a time, so a counter orders its events.
@@ -76,7 +85,8 @@ final class HistoryWorkload implements AutoCloseable {
     HistoryWorkload(ClusterProcesses cluster, Profile profile) throws IOException {
         this.cluster = cluster;
         this.profile = profile;
-        this.trace = new PrintStream(Files.newOutputStream(cluster.log("clients")));
+        this.trace = new PrintStream(
+                Files.newOutputStream(cluster.log("clients" + ("-" + profile.virtualHost()).replace("-/", ""))));
     }
 
     private void trace(String event) {
@@ -89,23 +99,26 @@ final class HistoryWorkload implements AutoCloseable {
         stalled.replace(name, text);
     }
 
+    /** Returns a new map with the routing keys of each queue. */
+    Map<String, List<String>> queues() {
+        Map<String, List<String>> queues = new LinkedHashMap<>();
+        queues.put(RETAINED, Stream.concat(Stream.of(RETAINED), profile.clients().keySet().stream()).toList());
+        profile.clients().keySet().stream()
+                .filter(name -> !HistoryClient.isSubscription(name))
+                .forEach(name -> queues.put(name, List.of(name)));
+        return queues;
+    }
+
     void start(Random seeds) throws InterruptedException {
         cluster.await("the queues are declared", () -> {
-            try (Connection connection = CrashLoadClient.connect(cluster.port("a"))) {
+            try (Connection connection = CrashLoadClient.connect(cluster.port("a"), profile.virtualHost())) {
                 Channel channel = connection.createChannel();
-                channel.queueDeclare(RETAINED, true, false, false, null);
-                channel.queueBind(RETAINED, HistoryClient.EXCHANGE, RETAINED);
-                for (String queue : profile.clients().keySet()) {
-                    boolean subscription = HistoryClient.isSubscription(queue);
-                    if (!subscription) {
-                        channel.queueDeclare(queue, true, false, false, null);
-                    }
-                    // A topic is the one kind of exchange that every Jakarta Messaging client can address.
-                    for (String exchange : List.of(HistoryClient.EXCHANGE, "amq.topic")) {
-                        if (!subscription) {
-                            channel.queueBind(queue, exchange, queue);
+                for (Map.Entry<String, List<String>> queue : queues().entrySet()) {
+                    channel.queueDeclare(queue.getKey(), true, false, false, null);
+                    for (String exchange : HistoryClient.EXCHANGES) {
+                        for (String key : queue.getValue()) {
+                            channel.queueBind(queue.getKey(), exchange, key);
                         }
-                        channel.queueBind(RETAINED, exchange, queue);
                     }
                 }
                 return true;
@@ -113,11 +126,12 @@ final class HistoryWorkload implements AutoCloseable {
         });
         for (String queue : profile.clients().keySet()) {
             start(queue, false, seeds,
-                    (client, random) -> !auditing && consuming.contains(queue) && produce(client, queue, random));
+                    (client, random) -> !producersPaused && consuming.contains(queue)
+                            && produce(client, queue, random));
             for (int i = HistoryClient.isShared(queue) ? 2 : 1; i > 0; i--) {
                 start(queue, true, seeds, (client, random) -> {
                     consuming.add(queue);
-                    return consume(client, queue, 1 + random.nextInt(8));
+                    return !consumersPaused && consume(client, queue, 1 + random.nextInt(8));
                 });
             }
         }
@@ -145,12 +159,19 @@ final class HistoryWorkload implements AutoCloseable {
             List<Integer> ports = new ArrayList<>(cluster.ports());
             Collections.shuffle(ports, random);
             HistoryClient client = profile.clients().get(queue).connect(ports, queue, consumer);
+            trace("connected to port " + ports.getFirst());
             try (AutoCloseable _ = client::close) {
                 for (int left = random.nextInt(profile.maxOperations()); left >= 0 && !closed; left--) {
-                    if (runStep(client, name, random, step)) {
-                        stalled.remove(name);
+                    AtomicInteger active = consumer ? activeConsumers : activeProducers;
+                    active.incrementAndGet();
+                    try {
+                        if (runStep(client, name, random, step)) {
+                            stalled.remove(name);
+                        }
+                    } finally {
+                        active.decrementAndGet();
                     }
-                    pause(name, random);
+                    pace(name, random);
                 }
             }
         } catch (Exception e) {
@@ -161,7 +182,7 @@ final class HistoryWorkload implements AutoCloseable {
     }
 
     /** A client that has resumed slows down while others have not, because load matters only during a fault. */
-    private void pause(String name, Random random) throws InterruptedException {
+    private void pace(String name, Random random) throws InterruptedException {
         Thread.sleep(random.nextInt(profile.maxPauseMillis()));
         if (!stalled.containsKey(name)) {
             allResumed.await(10L * profile.maxPauseMillis(), TimeUnit.MILLISECONDS);
@@ -194,8 +215,7 @@ final class HistoryWorkload implements AutoCloseable {
 
     private boolean produce(HistoryClient client, String queue, Random random) throws Exception {
         var operation = new ClusterHistory.Operation();
-        // A library repeats an unconfirmed send after a failover, which another shard cannot recognize.
-        operation.transactional = random.nextInt(3) == 0 || (client.failsOver() && !cluster.singleBrokers.isEmpty());
+        operation.transactional = random.nextInt(3) == 0;
         operation.rolledBack = operation.transactional && random.nextInt(4) == 0;
         for (int i = operation.transactional ? 3 : 1; i > 0; i--) {
             int bytes = random.nextInt(random.nextInt(100) == 0 ? 300_000 : 1_000);
@@ -293,7 +313,7 @@ final class HistoryWorkload implements AutoCloseable {
     }
 
     private boolean onRetainedQueue(String node, ClientAction action) throws Exception {
-        var client = new Amqp091HistoryClient(cluster.port(node), RETAINED);
+        var client = new Amqp091HistoryClient(cluster.port(node), profile.virtualHost(), RETAINED);
         try (AutoCloseable _ = client::close) {
             action.run(client);
             return true;
@@ -305,10 +325,24 @@ final class HistoryWorkload implements AutoCloseable {
 
     /** Waits until every client has completed another operation, and returns the name of one that was last. */
     String awaitProgress() throws InterruptedException {
-        var last = new AtomicReference<String>();
-        threads.forEach(thread -> stalled.put(thread.getName(), "no error"));
+        expectProgress();
         allResumed = new CountDownLatch(1);
-        cluster.await("all clients resume", () -> {
+        String last = awaitResumed(true);
+        allResumed.countDown();
+        return last;
+    }
+
+    void expectProgress() {
+        threads.forEach(thread -> stalled.put(thread.getName(), "no error"));
+    }
+
+    /** Waits until all clients, or else half of them, have completed an operation since {@link #expectProgress}. */
+    String awaitResumed(boolean all) throws InterruptedException {
+        var last = new AtomicReference<String>();
+        cluster.await("the clients of vhost " + profile.virtualHost() + " resume", () -> {
+            if (!all && stalled.size() <= profile.clients().size()) {
+                return true;
+            }
             for (Thread thread : threads) {
                 if (stalled.get(thread.getName()) instanceof String lastError) {
                     last.set(thread.getName());
@@ -320,17 +354,35 @@ final class HistoryWorkload implements AutoCloseable {
             }
             return true;
         });
-        allResumed.countDown();
         return last.get();
+    }
+
+    /** Pauses the producers, and optionally the consumers, until {@link #resume}. Waits for their operations to end. */
+    void pause(boolean consumers) throws InterruptedException {
+        producersPaused = true;
+        consumersPaused = consumers;
+        cluster.await("the clients of vhost " + profile.virtualHost() + " pause",
+                () -> activeProducers.get() == 0 && (!consumers || activeConsumers.get() == 0));
+    }
+
+    /** Returns a consumer that prefetches the retained copies through a node and never commits. */
+    Amqp091HistoryClient prefetchRetained(String node) throws InterruptedException {
+        var client = new AtomicReference<Amqp091HistoryClient>();
+        cluster.await("a consumer prefetches", () -> {
+            client.set(new Amqp091HistoryClient(cluster.port(node), profile.virtualHost(), RETAINED));
+            client.get().receive();
+            return true;
+        });
+        return client.get();
     }
 
     /** Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies. */
     long audit(String node) throws InterruptedException {
-        auditing = true;
+        producersPaused = true;
         // This message is behind any that should not be in the queue.
         awaitConfirm(node, 0);
         var confirmed = new AtomicReference<Long>();
-        cluster.await("the history is complete", () -> {
+        cluster.await("the history of vhost " + profile.virtualHost() + " is complete", () -> {
             boolean drained = onRetainedQueue(node, this::drain);
             synchronized (this) {
                 confirmed.set(history.verify());
@@ -346,8 +398,9 @@ final class HistoryWorkload implements AutoCloseable {
         }
     }
 
-    void resumeProducers() {
-        auditing = false;
+    void resume() {
+        producersPaused = false;
+        consumersPaused = false;
     }
 
     /** The clients exit after their current operations. */

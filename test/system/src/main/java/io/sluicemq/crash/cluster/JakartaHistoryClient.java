@@ -20,29 +20,33 @@ final class JakartaHistoryClient implements HistoryClient {
     private final Queue source;
     private MessageConsumer consumer;
 
-    static HistoryClient amqp10(int port, String queue) throws JMSException {
+    static HistoryClient amqp10(int port, String virtualHost, String queue) throws JMSException {
         return new JakartaHistoryClient(
-                new JmsConnectionFactory("amqp://127.0.0.1:" + port + "?jms.closeTimeout=1000"), queue);
+                new JmsConnectionFactory(
+                        "amqp://127.0.0.1:" + port + "?jms.closeTimeout=1000&amqp.vhost=vhost:" + virtualHost),
+                null, queue);
     }
 
     /** If a node closes a new connection, the client waits for the topology until its timeout, by default for 30 s. */
-    static HistoryClient core(int port, String queue) throws JMSException, ReflectiveOperationException {
+    static HistoryClient core(int port, String virtualHost, String queue)
+            throws JMSException, ReflectiveOperationException {
         return load("org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory",
-                "tcp://127.0.0.1:" + port + "?callTimeout=10000", queue);
+                "tcp://127.0.0.1:" + port + "?callTimeout=10000", virtualHost, queue);
     }
 
-    static HistoryClient openWire(int port, String queue) throws JMSException, ReflectiveOperationException {
-        return load("org.apache.activemq.ActiveMQConnectionFactory", "tcp://127.0.0.1:" + port, queue);
+    static HistoryClient openWire(int port, String virtualHost, String queue)
+            throws JMSException, ReflectiveOperationException {
+        return load("org.apache.activemq.ActiveMQConnectionFactory", "tcp://127.0.0.1:" + port, virtualHost, queue);
     }
 
-    private static HistoryClient load(String factoryClass, String url, String queue)
+    private static HistoryClient load(String factoryClass, String url, String virtualHost, String queue)
             throws JMSException, ReflectiveOperationException {
         Object factory = Class.forName(factoryClass).getConstructor(String.class).newInstance(url);
-        return new JakartaHistoryClient((ConnectionFactory) factory, queue);
+        return new JakartaHistoryClient((ConnectionFactory) factory, HistoryClient.anonymousUser(virtualHost), queue);
     }
 
-    private JakartaHistoryClient(ConnectionFactory factory, String queue) throws JMSException {
-        connection = factory.createConnection();
+    private JakartaHistoryClient(ConnectionFactory factory, String user, String queue) throws JMSException {
+        connection = factory.createConnection(user, null);
         try {
             connection.start();
             transacted = connection.createSession(true, Session.SESSION_TRANSACTED);

@@ -2,56 +2,87 @@ package io.sluicemq.crash.cluster;
 
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
+import io.sluicemq.server.data.DataDirectoryBackup;
+import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.json.JsonMapper;
 
 /**
- * Makes a cluster one shard among single brokers. Shards reach each process through a proxy, and clients directly. A
- * shard dials those whose names sort after its own, so blocking a proxy cuts its process off from the earlier shards.
+ * Makes a cluster the catalog shard among single brokers, and operates them. Shards reach each process through a proxy,
+ * and clients directly. Blocking a proxy stops the connections that other shards have opened to its process: relayed
+ * clients, and the control and data connections of the shards whose names sort first.
  */
 final class ShardProcesses {
-    /** A single broker, which owns the definitions. */
-    static final String OWNER = "first";
-
-    /** The shard that is the cluster. */
+    /** The shard that is the cluster. It starts with the virtual host {@code /}. */
     static final String GROUP = "group";
+
+    /** The first single broker. It starts with the virtual host {@link #ORDINARY}. */
+    static final String FIRST_SINGLE = singleName(1);
+
+    static final String ORDINARY = "orders";
+
+    /** A virtual host with a partition on every shard. */
+    static final String PARTITIONED = "jobs";
 
     /** The sender and initiator of all traffic between shards in a {@link PartitionableNetwork.Partition}. */
     static final String OTHER_SHARDS = "shards";
 
-    private static final int REPLACEABLE_PORTS = 3;
+    private static final int SINGLE_PORTS = 4;
 
-    /** The single brokers that may be drained, oldest first. */
-    final List<String> replaceable = new ArrayList<>();
+    /** The shards that are single brokers, oldest first. Each has the name of its process. */
+    final List<String> singles = new ArrayList<>();
 
     private final ClusterProcesses cluster;
+    private final String declarations;
     /** The settings of each process without its shards. */
     private final Map<String, String> settings = new LinkedHashMap<>();
 
     private final Map<String, Integer> proxyPorts = new HashMap<>();
     private int created;
 
-    /** @param furtherShards the number of single brokers besides the owner */
-    ShardProcesses(ClusterProcesses cluster, int furtherShards) throws IOException {
+    /** @param queues the routing keys of each queue, by virtual host */
+    ShardProcesses(ClusterProcesses cluster, int singleCount, Map<String, Map<String, List<String>>> queues)
+            throws IOException {
         this.cluster = cluster;
+        this.declarations = JsonMapper.shared().writeValueAsString(
+                queues.entrySet().stream().map(each -> declaration(each.getKey(), each.getValue())).toList());
         for (String node : cluster.nodes) {
             register(node, node);
         }
-        cluster.singleBrokers.put(OWNER, 0);
-        register(OWNER, ClusterProcesses.REMOTE);
-        writeConfigs();
-        for (int i = 0; i < furtherShards; i++) {
+        for (int i = 0; i < singleCount; i++) {
             create();
         }
+    }
+
+    private static Map<String, Object> declaration(String virtualHost, Map<String, List<String>> queues) {
+        List<Object> bindings = new ArrayList<>();
+        for (String exchange : HistoryClient.EXCHANGES) {
+            queues.forEach((queue, keys) -> keys.forEach(
+                    key -> bindings.add(Map.of("source", exchange, "queue", queue, "routing-key", key))));
+        }
+        return Map.of("virtual-host", virtualHost, "bindings", bindings,
+                "queues", queues.keySet().stream().map(name -> Map.of("name", name)).toList());
+    }
+
+    /** The names sort on both sides of {@link #GROUP}, so the cluster both dials and accepts connections. */
+    private static String singleName(int number) {
+        return (number % 2 == 1 ? "east-" : "west-") + number;
     }
 
     private void register(String process, String template) throws IOException {
@@ -60,45 +91,54 @@ final class ShardProcesses {
     }
 
     private String create() throws IOException {
-        String name = "single-%03d".formatted(++created);
-        cluster.singleBrokers.put(name, 1 + created % REPLACEABLE_PORTS);
-        replaceable.add(name);
+        String name = singleName(++created);
+        cluster.singleBrokers.put(name, created % SINGLE_PORTS);
+        singles.add(name);
         register(name, ClusterProcesses.REMOTE);
         writeConfigs();
         return name;
     }
 
     private void writeConfigs() throws IOException {
-        String members = Stream.concat(Stream.of(OWNER, GROUP), replaceable.stream())
-                .map(this::member)
-                .collect(Collectors.joining());
+        String members = names().stream().map(this::member).collect(Collectors.joining());
         for (String process : settings.keySet()) {
             Files.writeString(cluster.config(process), settings.get(process) + """
-                    address-settings:
-                      - {match: 'home.group.#', home-shard: %s}
-                      - {match: 'home.first.#', home-shard: %s}
+                    virtual-hosts: [/, %1$s, %2$s]
+                    declarations: %3$s
                     shards:
-                      name: %s
+                      name: %4$s
                       secret: the secret of the campaign
+                      placements:
+                        - {virtual-host: /, shards: [%5$s]}
+                        - {virtual-host: %1$s, shards: [%6$s]}
+                        - {virtual-host: %2$s, partitioned: true}
                       members:
-                    %s""".formatted(GROUP, OWNER, cluster.nodes.contains(process) ? GROUP : process, members));
+                    %7$s""".formatted(ORDINARY, PARTITIONED, declarations,
+                    cluster.nodes.contains(process) ? GROUP : process, GROUP, singles.getFirst(), members));
         }
     }
 
     private String member(String shard) {
-        List<String> processes = shard.equals(GROUP) ? cluster.nodes : List.of(shard);
         return "    - {name: %s, urls: %s, client-urls: %s}%n".formatted(
                 shard,
-                processes.stream().map(each -> url(proxyPorts.get(each))).toList(),
-                processes.stream().map(each -> url(cluster.port(each))).toList());
+                processesOf(shard).stream().map(each -> url(proxyPorts.get(each))).toList(),
+                processesOf(shard).stream().map(each -> url(cluster.port(each))).toList());
     }
 
     private static String url(int port) {
         return "'amqp://127.0.0.1:" + port + "'";
     }
 
+    List<String> names() {
+        return Stream.concat(Stream.of(GROUP), singles.stream()).toList();
+    }
+
     List<String> processes() {
         return List.copyOf(settings.keySet());
+    }
+
+    List<String> processesOf(String shard) {
+        return shard.equals(GROUP) ? cluster.nodes : List.of(shard);
     }
 
     /** Starts the processes that are not running, and does not wait for them. */
@@ -108,64 +148,174 @@ final class ShardProcesses {
         }
     }
 
-    /** Waits until the cluster is healthy and all shards are connected to each other, and returns the leader. */
+    /** Waits until all shards are connected, report no problem and move nothing. Returns the cluster's leader. */
     String awaitHealthy() throws InterruptedException {
         String leader = cluster.awaitHealthy();
-        cluster.await("all shards are connected", () -> {
-            JsonNode shards = request("GET", "/api/shards").json();
-            if (shards.size() != replaceable.size() + 2
-                    || !shards.valueStream().allMatch(shard -> shard.path("reason").asString().isEmpty())) {
-                throw new IOException(shards.toString());
-            }
+        cluster.await("all shards are healthy", () -> {
+            JsonNode shards = get("/api/shards");
+            ClusterHistory.check(shards.size() == names().size()
+                    && shards.valueStream().allMatch(shard -> shard.path("reason").asString().isEmpty()),
+                    "a shard has a problem", shards);
+            JsonNode moves = get("/api/shards/moves");
+            ClusterHistory.check(!moves.findValuesAsString("state").contains("moving"), "a move is open", moves);
             return true;
         });
         return leader;
     }
 
-    void add() throws IOException, InterruptedException {
+    /** Waits until a shard reports a problem with this text. */
+    void awaitProblem(String shard, String text) throws InterruptedException {
+        cluster.await("shard " + shard + " reports '" + text + "'", () -> {
+            String reason = get("/api/shards?shard=" + shard).path(0).path("reason").asString();
+            ClusterHistory.check(reason.contains(text), "it reports", reason);
+            return true;
+        });
+    }
+
+    /** Waits until the partitions have no messages, and therefore no transfers in doubt. */
+    void awaitEmptyPartitions() throws InterruptedException {
+        cluster.await("the partitions are empty", () -> get(path(PARTITIONED)).get("messages").asLong() == 0);
+    }
+
+    private static String path(String virtualHost) {
+        return "/api/vhosts/" + virtualHost.replace("/", "%2F");
+    }
+
+    /** Waits until the virtual host is not moving, and returns its shard. */
+    String holder(String virtualHost) throws InterruptedException {
+        var status = new AtomicReference<JsonNode>();
+        cluster.await("the move of " + virtualHost + " ends", () -> {
+            status.set(get(path(virtualHost) + "/move"));
+            ClusterHistory.check(!status.get().path("state").asString().equals("moving"), "it is open", status);
+            return true;
+        });
+        return status.get().path("shard").asString();
+    }
+
+    void startMove(String virtualHost, String target) throws InterruptedException {
+        cluster.await("the move of " + virtualHost + " starts", () -> {
+            if (!get(path(virtualHost) + "/move").path("shard").asString().equals(target)) {
+                request("POST", path(virtualHost) + "/move", Map.of("to", target));
+            }
+            return true;
+        });
+    }
+
+    /** Moves a virtual host unless it is on the target. Only an election, as on a busy machine, may cancel the move. */
+    void move(String virtualHost, String target) throws IOException, InterruptedException {
+        while (!holder(virtualHost).equals(target)) {
+            long term = term();
+            startMove(virtualHost, target);
+            if (!holder(virtualHost).equals(target) && term() == term) {
+                throw new AssertionError("a move failed without a fault: " + get(path(virtualHost) + "/move"));
+            }
+        }
+    }
+
+    private long term() throws IOException {
+        return cluster.status(cluster.nodes.getFirst()).get("term").asLong();
+    }
+
+    /** Adds a single broker with a partition, and returns its name. */
+    String add() throws IOException, InterruptedException {
         String name = create();
-        reload();
         cluster.start(name);
+        operate("POST", "/api/reload", Map.of());
+        addPartitions();
+        return name;
+    }
+
+    private void addPartitions() throws InterruptedException {
+        awaitHealthy();
+        operate("PUT", path(PARTITIONED), Map.of("partitioned", true, "shards", names()));
     }
 
     void startDrain(String shard) throws InterruptedException {
-        cluster.await("the drain starts", () -> request("POST", "/api/shards/" + shard + "/drain").isSuccess());
+        operate("POST", "/api/shards/" + shard + "/drain", Map.of());
     }
 
-    /** Waits for the drain, and then kills the shard and removes it from the list. */
-    void finishDrain(String shard) throws IOException, InterruptedException {
+    void awaitDrained(String shard) throws InterruptedException {
         cluster.await("shard " + shard + " is drained", () -> {
-            AdminSocketClient.Response response = request("POST", "/api/shards/" + shard + "/drain/complete");
-            if (response.status() == 200) {
-                return true;
-            } else if (response.json().toString().contains("XA")) {
-                FailoverJmsClient.recoverBranches(cluster.port(OWNER));
-            }
-            throw new IOException(response.json().toString());
+            JsonNode status = get("/api/shards/" + shard + "/drain");
+            ClusterHistory.check(status.path("state").asString().equals("drained"), "it is not", status);
+            return true;
         });
+    }
+
+    /** Gives the drained cluster the catalog and a partition again. */
+    void reinstateGroup() throws InterruptedException {
+        operate("DELETE", "/api/shards/" + GROUP + "/drain", null);
+        operate("POST", "/api/shards/" + GROUP + "/catalog", Map.of());
+        addPartitions();
+    }
+
+    /** Kills a drained single broker and removes it from the list. */
+    void remove(String shard) throws IOException, InterruptedException {
         cluster.checkLogs();
         cluster.kill(shard);
-        replaceable.remove(shard);
+        singles.remove(shard);
         settings.remove(shard);
         cluster.singleBrokers.remove(shard);
         writeConfigs();
-        reload();
+        operate("POST", "/api/reload", Map.of());
     }
 
-    private void reload() throws InterruptedException {
-        cluster.await("the owner reloads", () -> request("POST", "/api/reload").isSuccess());
+    void accept(String shard) throws InterruptedException {
+        operate("POST", "/api/shards/" + shard + "/accept", Map.of());
     }
 
-    /** Sends a request to the owner, and throws if it fails. */
-    private AdminSocketClient.Response request(String method, String path) throws IOException {
+    /** Returns where {@link #backUpAll} puts the backup of a shard. */
+    Path backup(String shard) {
+        return cluster.data(shard + "-backup");
+    }
+
+    /** Does what {@code sluicemq backup} does on each shard in turn, until the backups form one set. */
+    void backUpAll() throws InterruptedException {
+        Map<String, String> sets = new HashMap<>();
+        cluster.await("all shards are backed up as a set", () -> {
+            for (String shard : names()) {
+                // The name of a set is its time.
+                if (!sets.containsKey(shard) || !sets.get(shard).equals(Collections.max(sets.values()))) {
+                    sets.put(shard, backUp(shard));
+                }
+            }
+            return Set.copyOf(sets.values()).size() == 1;
+        });
+    }
+
+    private String backUp(String shard) throws IOException {
+        FileTrees.delete(backup(shard));
+        var output = new StringWriter();
+        var writer = new PrintWriter(output);
+        Path data = cluster.data(shard.equals(GROUP) ? leader() : shard);
+        if (DataDirectoryBackup.run(data, backup(shard), null, false, writer, writer) != 0) {
+            throw new IOException(output.toString());
+        }
+        return Files.readString(backup(shard).resolve("backup-set.txt"));
+    }
+
+    /** Repeats a request until it succeeds, as an operator does after an unknown outcome. */
+    private void operate(String method, String path, Map<String, ?> body) throws InterruptedException {
+        cluster.await(method + " " + path + " succeeds", () -> request(method, path, body) != null);
+    }
+
+    private String leader() throws IOException {
+        return cluster.status(cluster.nodes.getFirst()).path("leader").asString("");
+    }
+
+    private JsonNode get(String path) throws IOException {
+        return request("GET", path, null);
+    }
+
+    /** Sends a request to the cluster's leader, and throws if it fails or lacks a shard. */
+    private JsonNode request(String method, String path, Map<String, ?> body) throws IOException {
         try {
             AdminSocketClient.Response response = AdminSocketClient.request(
-                    cluster.data(OWNER), method, path,
-                    method.equals("POST") ? JsonNodeFactory.instance.objectNode() : null);
-            if (!response.isSuccess()) {
-                throw new IOException(response.reason());
+                    cluster.data(leader()), method, path, body == null ? null : JsonMapper.shared().valueToTree(body));
+            if (!response.isSuccess() || response.partial().isPresent()) {
+                throw new IOException(response.partial().orElseGet(response::reason));
             }
-            return response;
+            return response.json();
         } catch (AdminSocketUnreachableException e) {
             throw new IOException(e.getMessage(), e);
         }

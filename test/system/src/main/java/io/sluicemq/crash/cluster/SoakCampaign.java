@@ -1,7 +1,7 @@
 package io.sluicemq.crash.cluster;
 
 import static io.sluicemq.crash.cluster.ClusterProcesses.REMOTE;
-import static io.sluicemq.crash.cluster.ShardProcesses.OWNER;
+import static io.sluicemq.crash.cluster.ShardProcesses.FIRST_SINGLE;
 
 import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.testkit.FileTrees;
@@ -121,8 +121,7 @@ public final class SoakCampaign implements Callable<Integer> {
     }
 
     private void start() throws IOException, InterruptedException {
-        shards = new ShardProcesses(cluster, 0);
-        cluster.singleBrokers.put(REMOTE, 1);
+        shards = new ShardProcesses(cluster, 1, workload.queues());
         Files.writeString(cluster.config(REMOTE),
                 "users: [{name: link, password: secret, link: true}]\n", StandardOpenOption.APPEND);
         String bridge = """
@@ -208,8 +207,8 @@ public final class SoakCampaign implements Callable<Integer> {
             }
             case KILL_LEADER -> cluster.kill(leader);
             case KILL_SINGLE_SHARD -> {
-                cluster.kill(OWNER);
-                cluster.start(OWNER);
+                cluster.kill(FIRST_SINGLE);
+                cluster.start(FIRST_SINGLE);
                 shards.awaitHealthy(); // a slow start must not use up the clients' timeout
             }
         }
@@ -228,7 +227,7 @@ public final class SoakCampaign implements Callable<Integer> {
             sample(round, node, "Follower");
         }
         sample(round, leader, "Leader");
-        sample(round, OWNER, "Single shard");
+        sample(round, FIRST_SINGLE, "Single shard");
         sample(round, REMOTE, "Target of the bridge");
     }
 

@@ -1,8 +1,10 @@
 package io.sluicemq.crash.cluster;
 
 import static io.sluicemq.crash.cluster.ClusterProcesses.REMOTE;
+import static io.sluicemq.crash.cluster.ShardProcesses.FIRST_SINGLE;
 import static io.sluicemq.crash.cluster.ShardProcesses.GROUP;
-import static io.sluicemq.crash.cluster.ShardProcesses.OWNER;
+import static io.sluicemq.crash.cluster.ShardProcesses.ORDINARY;
+import static io.sluicemq.crash.cluster.ShardProcesses.PARTITIONED;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -22,6 +24,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -50,11 +53,15 @@ final class SoakWorkload implements AutoCloseable {
     private static final int PAUSE_MILLIS = 50;
     private static final int MAX_CONNECTION_SECONDS = 120;
 
-    /** @param name that of the queue, or of the topic of an MQTT subscriber */
-    private record Flow(String name, String producer, String from, String consumer, String to, SoakLedger ledger) {
-        Flow(String producer, String from, String consumer, String to) {
-            this(to.equals(REMOTE) ? BRIDGED : String.join("-", producer, from, consumer, to), producer, from, consumer,
-                    to, new SoakLedger());
+    /**
+     * @param name that of the queue, or of the topic of an MQTT subscriber
+     * @param from the shard to which the producer connects, which relays it unless it holds the virtual host
+     */
+    private record Flow(String virtualHost, String name, String producer, String from, String consumer, String to,
+            SoakLedger ledger) {
+        Flow(String virtualHost, String producer, String from, String consumer, String to) {
+            this(virtualHost, to.equals(REMOTE) ? BRIDGED : String.join("-", producer, from, consumer, to), producer,
+                    from, consumer, to, new SoakLedger());
         }
     }
 
@@ -63,23 +70,26 @@ final class SoakWorkload implements AutoCloseable {
         boolean run(HistoryClient client, Flow flow) throws Exception;
     }
 
-    /** Each protocol has a producer and a consumer on each shard. An MQTT subscriber needs a producer of topics. */
+    /**
+     * Each protocol has a producer and a consumer on each shard. MQTT clients use {@code /}, and a subscriber needs a
+     * producer of topics.
+     */
     private final List<Flow> flows = List.of(
-            new Flow("amqp091", GROUP, "core", OWNER),
-            new Flow("amqp10", GROUP, MQTT, OWNER),
-            new Flow("openwire", GROUP, "amqp010", OWNER),
-            new Flow(MQTT, GROUP, "stomp", OWNER),
-            new Flow("amqp010", OWNER, "amqp10", GROUP),
-            new Flow("core", OWNER, "amqp091", GROUP),
-            new Flow("openwire", OWNER, MQTT, GROUP),
-            new Flow("stomp", OWNER, "openwire", GROUP),
-            new Flow("amqp010", GROUP, "stomp", GROUP),
-            new Flow("core", GROUP, "amqp010", GROUP),
-            new Flow("stomp", GROUP, "core", GROUP),
-            new Flow("amqp091", OWNER, "openwire", OWNER),
-            new Flow("amqp10", OWNER, "amqp091", OWNER),
-            new Flow(MQTT, OWNER, "amqp10", OWNER),
-            new Flow("amqp091", GROUP, "amqp10", REMOTE));
+            new Flow(PARTITIONED, "amqp091", GROUP, "core", FIRST_SINGLE),
+            new Flow("/", "amqp10", GROUP, MQTT, FIRST_SINGLE),
+            new Flow(ORDINARY, "openwire", GROUP, "amqp010", FIRST_SINGLE),
+            new Flow("/", MQTT, GROUP, "stomp", FIRST_SINGLE),
+            new Flow(ORDINARY, "amqp010", FIRST_SINGLE, "amqp10", GROUP),
+            new Flow(PARTITIONED, "core", FIRST_SINGLE, "amqp091", GROUP),
+            new Flow("/", "openwire", FIRST_SINGLE, MQTT, GROUP),
+            new Flow(PARTITIONED, "stomp", FIRST_SINGLE, "openwire", GROUP),
+            new Flow("/", "amqp010", GROUP, "stomp", GROUP),
+            new Flow("/", "core", GROUP, "amqp010", GROUP),
+            new Flow(PARTITIONED, "stomp", GROUP, "core", GROUP),
+            new Flow(ORDINARY, "amqp091", FIRST_SINGLE, "openwire", FIRST_SINGLE),
+            new Flow(ORDINARY, "amqp10", FIRST_SINGLE, "amqp091", FIRST_SINGLE),
+            new Flow("/", MQTT, FIRST_SINGLE, "amqp10", FIRST_SINGLE),
+            new Flow("/", "amqp091", GROUP, "amqp10", REMOTE));
 
     private final ClusterProcesses cluster;
     private final PrintStream errors;
@@ -112,12 +122,19 @@ final class SoakWorkload implements AutoCloseable {
         }
     }
 
+    /** Returns the queues to configure, which are those that clients may not declare. */
+    Map<String, Map<String, List<String>>> queues() {
+        return Map.of(PARTITIONED, flows.stream()
+                .filter(flow -> flow.virtualHost().equals(PARTITIONED))
+                .collect(Collectors.toMap(Flow::name, flow -> List.of(flow.name()))));
+    }
+
     private boolean declare(Flow flow, String shard) throws Exception {
         if (flow.consumer().equals(MQTT)) {
             MqttHistoryClient.subscribe(port(flow.to()), flow.name());
             return true;
         }
-        try (Connection connection = CrashLoadClient.connect(port(shard))) {
+        try (Connection connection = CrashLoadClient.connect(port(shard), flow.virtualHost())) {
             Channel channel = connection.createChannel();
             channel.queueDeclare(flow.name(), true, false, false, null);
             channel.queueBind(flow.name(), HistoryClient.EXCHANGE, flow.name());
@@ -138,8 +155,9 @@ final class SoakWorkload implements AutoCloseable {
         String protocol = consumer ? flow.consumer() : flow.producer();
         return switch (protocol) {
             case MQTT -> new MqttHistoryClient(port, flow.name(), consumer);
-            case "amqp010" -> new Amqp010HistoryClient(port, flow.name(), false);
-            default -> HistoryClients.withoutFailover().get(protocol).connect(List.of(port), flow.name(), consumer);
+            case "amqp010" -> new Amqp010HistoryClient(port, flow.virtualHost(), flow.name(), false);
+            default -> HistoryClients.withoutFailover(flow.virtualHost()).get(protocol).connect(List.of(port),
+                    flow.name(), consumer);
         };
     }
 

@@ -17,9 +17,9 @@ final class StompHistoryClient implements HistoryClient {
     private boolean subscribed;
     private String lastId;
 
-    StompHistoryClient(int port, String queue) throws IOException {
+    StompHistoryClient(int port, String virtualHost, String queue) throws IOException {
         this.queue = queue;
-        client = new StompClient(port, ClusterProcesses.TIMEOUT, "heart-beat", "0,0");
+        client = new StompClient(port, ClusterProcesses.TIMEOUT, "heart-beat", "0,0", "host", virtualHost);
         client.write("BEGIN", new byte[0], "transaction", NAME);
     }
 

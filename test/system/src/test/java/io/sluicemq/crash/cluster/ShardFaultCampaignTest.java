@@ -20,7 +20,7 @@ class ShardFaultCampaignTest {
 
         int exitCode = new CommandLine(new ShardFaultCampaign(new PrintStream(printed, true, UTF_8)))
                 .execute("--rounds=5", "--seed=1", "--election-millis=3000",
-                        "--faults=KILL_LEADER,MUTE_AND_KILL,PARTITION,ADD_OR_DRAIN,ADD_OR_DRAIN");
+                        "--faults=MOVE_AND_KILL,RESTORE_SHARD,PARTITION,ADD_OR_DRAIN,ADD_OR_DRAIN");
 
         assertThat(printed.toString(UTF_8)).contains("5 rounds: nothing confirmed was lost");
         assertThat(exitCode).isZero();
