@@ -44,11 +44,6 @@ public interface SessionListener {
     /** Asks the protocol to stop reading (true) until there is memory for input, or to continue. The values alternate. */
     default void onInputWait(boolean waiting) {}
 
-    /** Returns whether a peer opened this connection. A draining shard refuses and closes those. */
-    default boolean isInbound() {
-        return false;
-    }
-
     default ConnectionDetails details() {
         return ConnectionDetails.UNKNOWN;
     }

@@ -126,11 +126,6 @@ final class Amqp10Connection extends ProtocolConnection {
         return initiator;
     }
 
-    @Override
-    public boolean isInbound() {
-        return handshake instanceof Amqp10Handshake;
-    }
-
     void setPeerHandler(PeerConnection.Handler handler) {
         initiator = new PeerLinkInitiator(this, handler);
     }

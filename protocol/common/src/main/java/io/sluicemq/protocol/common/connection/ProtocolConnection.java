@@ -272,11 +272,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return report.details(this);
     }
 
-    @Override
-    public boolean isInbound() {
-        return true;
-    }
-
     // ---- opening
 
     /** Keeps a frame of the handshake for another shard; see {@link ConnectionHandover#retainFrame}. */

@@ -174,10 +174,6 @@ public final class OpenWireHeader {
         return Arrays.equals(bytes, destinationAt, transactionAt, encoded, 0, encoded.length);
     }
 
-    public boolean hasTransaction() {
-        return bytes[transactionAt] != 0;
-    }
-
     public @Nullable TransactionKey transaction() {
         return at(transactionAt).transaction();
     }
