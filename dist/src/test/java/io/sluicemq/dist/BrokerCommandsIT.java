@@ -635,6 +635,22 @@ class BrokerCommandsIT {
         assertThat(shell.runOk("get", "queue", "theirs", "-o", "json").json().path("messages").asInt()).isZero();
     }
 
+    @Test
+    void shouldDescribeWithoutFlowControlForTheRoleManagement() throws Exception {
+        Path config = dir.resolve("broker.yaml");
+        Files.writeString(config, Files.readString(config).replace("guest, role: administrator", "guest, role: management"));
+        broker.reload();
+        shell.runOk("declare", "queue", "narrow");
+
+        try (Connection connection = connect()) {
+            String client = "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort();
+            for (String[] resource : new String[][] {{"queue", "narrow"}, {"exchange", "amq.direct"}, {"connection", client}}) {
+                assertThat(shell.runOk("describe", resource[0], resource[1]).lines())
+                        .endsWith("Flow control:", "  not shown: needs the role monitor");
+            }
+        }
+    }
+
     private InProcessCli.Result as(String[] user, String... command) {
         String[] all = java.util.Arrays.copyOf(command, command.length + user.length);
         System.arraycopy(user, 0, all, command.length, user.length);

@@ -1,6 +1,7 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
@@ -161,6 +162,7 @@ final class ResourceDescription {
                         .toList();
         consumers.forEach(out.json.putArray("consumers")::add);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), consumers);
+out.flowControlIfPermitted(() -> {
         JsonNode why = out.include("why", api.get(HttpApiClient.path("why"), Map.of("subject", full)));
         out.section("Flow control");
         if (why.path("addresses").isEmpty() && why.path("resource_alarm").isNull()) {
@@ -168,6 +170,7 @@ final class ResourceDescription {
         } else {
             out.indent(BlockedProducerReport.lines(AddressReport.fromJson(why), full));
         }
+});
         return out;
     }
 
@@ -246,6 +249,7 @@ final class ResourceDescription {
 
     /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(HttpApiClient api, String name, String kind) {
+flowControlIfPermitted(() -> {
         List<JsonNode> found = api.find(api.pathInHost("addresses", name)).stream()
                 .flatMap(JsonNode::valueStream)
                 .filter(each -> each.path("kind").asString().equals(kind))
@@ -254,6 +258,20 @@ final class ResourceDescription {
         if (!found.isEmpty()) {
             section("Flow control");
             indent(flowControl(found, name));
+        }
+});
+    }
+
+    /** The role {@code management} may see a resource but not its flow control, which names other users' clients. */
+    private void flowControlIfPermitted(Runnable addSection) {
+        try {
+            addSection.run();
+        } catch (RequestFailedException e) {
+            if (e.status() != 403) {
+                throw e;
+            }
+            section("Flow control");
+            lines.add("  not shown: needs the role monitor");
         }
     }
 
