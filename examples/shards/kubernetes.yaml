@@ -14,7 +14,7 @@
 #   kubectl exec sluicemq-0 -- sluicemq reload --data /var/lib/sluicemq
 #   kubectl scale statefulset sluicemq --replicas 4
 #
-# To remove the last shard, drain it, scale down, remove it from the members and reload:
+# To remove the last shard, drain it, remove it from the members, reload and scale down:
 #
 #   kubectl exec sluicemq-0 -- sluicemq shard drain sluicemq-3 --data /var/lib/sluicemq
 apiVersion: v1

@@ -135,9 +135,8 @@ groups:
         annotations:
           summary: "Messages use {{ $value | humanize1024 }}B of memory, over 70 % of the limit"
           runbook: >-
-            At 80 % the broker pages messages out and, if that is not enough, blocks producers. Without a data
-            directory it cannot page, so set address limits. Unsettled messages stay in memory: lower the prefetch of
-            consumers that hold many.
+            At 80 % the broker pages messages out and, if that is not enough, blocks producers. Look for very
+            long queues, scheduled messages and consumers that hold many unacknowledged messages.
       - alert: SluiceMQSyncsSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(sluicemq_journal_sync_seconds_bucket[10m]))) > 0.5

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param owner the connection that owns an exclusive or temporary queue; otherwise empty
  * @param user the user who owns a subscription; otherwise null
  * @param ownerClientId the client ID of the {@code owner}; may be empty
- * @param shared whether every shard has a partition of it
+ * @param shared whether every shard of its virtual host has a partition of it
  */
 public record QueueDescriptor(
         String virtualHost, QueueSpec spec, String owner, Ownership.Kind kind, @Nullable String user,

@@ -1,4 +1,4 @@
-/** Shards: brokers or clusters that share their definitions and exchange messages on demand. */
+/** Shards: brokers or clusters that share one catalog and divide the virtual hosts among them. */
 @NullMarked
 package io.sluicemq.api.shard;
 

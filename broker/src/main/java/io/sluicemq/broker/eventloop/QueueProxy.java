@@ -36,7 +36,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         return queue.spec();
     }
 
-    /** Returns whether every shard has a partition of the queue. Any other queue is local to one shard. */
+    /** Returns whether every shard of the virtual host has a partition of the queue. */
     public boolean isShared() {
         return isShared(spec(), queue.options(), ownership);
     }

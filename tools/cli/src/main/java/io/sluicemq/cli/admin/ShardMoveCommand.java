@@ -217,8 +217,8 @@ abstract class ShardMoveCommand extends BrokerCommand {
                     status.path("remaining").valueStream().map(JsonNode::asString).collect(Collectors.joining("; "));
             return switch (status.path("state").asString()) {
                 case "drained" ->
-                    new Progress("Shard " + shard + " is drained. Remove it from the shards section, reload"
-                            + " the catalog shard, and then stop it.", 0);
+                    new Progress("Shard " + shard + " is drained. Remove it from shards.members, reload"
+ + " the catalog shard, and then stop shard " + shard + ".", 0);
                 case "blocked" -> new Progress("The drain of shard " + shard + " is blocked: " + remaining, FAILED);
                 default -> new Progress(remaining, null);
             };
