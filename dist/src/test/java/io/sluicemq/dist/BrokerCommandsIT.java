@@ -638,13 +638,15 @@ class BrokerCommandsIT {
     @Test
     void shouldDescribeWithoutFlowControlForTheRoleManagement() throws Exception {
         Path config = dir.resolve("broker.yaml");
-        Files.writeString(config, Files.readString(config).replace("guest, role: administrator", "guest, role: management"));
+        Files.writeString(config,
+                Files.readString(config).replace("guest, role: administrator", "guest, role: management"));
         broker.reload();
         shell.runOk("declare", "queue", "narrow");
 
         try (Connection connection = connect()) {
             String client = "127.0.0.1:" + ((NetworkConnection) connection).getLocalPort();
-            for (String[] resource : new String[][] {{"queue", "narrow"}, {"exchange", "amq.direct"}, {"connection", client}}) {
+            for (String[] resource : new String[][] {{"queue", "narrow"}, {"exchange", "amq.direct"},
+                {"connection", client}}) {
                 assertThat(shell.runOk("describe", resource[0], resource[1]).lines())
                         .endsWith("Flow control:", "  not shown: needs the role monitor");
             }

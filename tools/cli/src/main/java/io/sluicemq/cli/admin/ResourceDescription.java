@@ -162,15 +162,15 @@ final class ResourceDescription {
                         .toList();
         consumers.forEach(out.json.putArray("consumers")::add);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), consumers);
-out.flowControlIfPermitted(() -> {
-        JsonNode why = out.include("why", api.get(HttpApiClient.path("why"), Map.of("subject", full)));
-        out.section("Flow control");
-        if (why.path("addresses").isEmpty() && why.path("resource_alarm").isNull()) {
-            out.lines.add("  not blocked");
-        } else {
-            out.indent(BlockedProducerReport.lines(AddressReport.fromJson(why), full));
-        }
-});
+        out.flowControlIfPermitted(() -> {
+            JsonNode why = out.include("why", api.get(HttpApiClient.path("why"), Map.of("subject", full)));
+            out.section("Flow control");
+            if (why.path("addresses").isEmpty() && why.path("resource_alarm").isNull()) {
+                out.lines.add("  not blocked");
+            } else {
+                out.indent(BlockedProducerReport.lines(AddressReport.fromJson(why), full));
+            }
+        });
         return out;
     }
 
@@ -249,17 +249,17 @@ out.flowControlIfPermitted(() -> {
 
     /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(HttpApiClient api, String name, String kind) {
-flowControlIfPermitted(() -> {
-        List<JsonNode> found = api.find(api.pathInHost("addresses", name)).stream()
-                .flatMap(JsonNode::valueStream)
-                .filter(each -> each.path("kind").asString().equals(kind))
-                .toList();
-        found.forEach(json.putArray("address")::add);
-        if (!found.isEmpty()) {
-            section("Flow control");
-            indent(flowControl(found, name));
-        }
-});
+        flowControlIfPermitted(() -> {
+            List<JsonNode> found = api.find(api.pathInHost("addresses", name)).stream()
+                    .flatMap(JsonNode::valueStream)
+                    .filter(each -> each.path("kind").asString().equals(kind))
+                    .toList();
+            found.forEach(json.putArray("address")::add);
+            if (!found.isEmpty()) {
+                section("Flow control");
+                indent(flowControl(found, name));
+            }
+        });
     }
 
     /** The role {@code management} may see a resource but not its flow control, which names other users' clients. */

@@ -218,7 +218,7 @@ abstract class ShardMoveCommand extends BrokerCommand {
             return switch (status.path("state").asString()) {
                 case "drained" ->
                     new Progress("Shard " + shard + " is drained. Remove it from shards.members, reload"
- + " the catalog shard, and then stop shard " + shard + ".", 0);
+                            + " the catalog shard, and then stop shard " + shard + ".", 0);
                 case "blocked" -> new Progress("The drain of shard " + shard + " is blocked: " + remaining, FAILED);
                 default -> new Progress(remaining, null);
             };
