@@ -27,7 +27,6 @@ record RabbitMqScopes(Map<String, Object> claims, List<String> virtualHosts) {
 
     private static final Logger LOG = LoggerFactory.getLogger(RabbitMqScopes.class);
     private static final Pattern SPECIAL = Pattern.compile("\\*|\\{(\\w+)\\}");
-    private static final Pattern WORDS = Pattern.compile("[\\w-]+(\\.[\\w-]+)*(\\.\\*)?");
 
     /** @param scopes without their prefix */
     UserAccess toAccess(List<String> scopes) {
@@ -46,7 +45,7 @@ record RabbitMqScopes(Map<String, Object> claims, List<String> virtualHosts) {
         String[] kind = scope.split(":", 2);
         String[] parts = kind[kind.length - 1].split("/", -1);
         if (kind.length == 2 && kind[0].equals("tag")) {
-            return UserAccess.NONE.withRole(AdminRole.ofTag(kind[1]));
+            return UserAccess.NONE.withRole(AdminRole.ofRabbitMqTags(List.of(kind[1])));
         }
         if (kind.length != 2 || parts.length < 2 || parts.length > 3) {
             throw new IllegalArgumentException("expected PERMISSION:VHOST/NAME");
@@ -72,12 +71,9 @@ record RabbitMqScopes(Map<String, Object> claims, List<String> virtualHosts) {
         };
     }
 
-    /** Prefers a wildcard pattern, because only that can cover a subscription to a topic. */
+    /** A name never covers a routing key, so {@code write:%2F/a} does not open the queue or the topic {@code a}. */
     private String namePattern(String part) {
-        if (part.equals("*")) {
-            return "#";
-        }
-        return WORDS.matches(part) ? part.replace("*", "*.#") : regex(part);
+        return part.equals("*") ? "#" : regex(part).replaceFirst(PermissionPatterns.REGEX, PermissionPatterns.RABBITMQ);
     }
 
     private String regex(String part) {

@@ -30,4 +30,17 @@ class RabbitMqScopesTest {
     void shouldGrantNothingForAClaimThatIsEmptyOrHasAWildcard(String team) {
         assertThat(mayBind(team, team + ".#")).isFalse();
     }
+
+    @Test
+    void shouldGrantNoMoreThanRabbitMq() {
+        UserAccess access = new RabbitMqScopes(Map.of(), List.of("/", "b"))
+                .toAccess(List.of("write:*/news", "read:*/news.*", "write:b/amq.default", "tag:operator"));
+        UserPrincipal user = UserPrincipal.named("olga", access);
+
+        assertThat(access.role()).isEmpty();
+        assertThat(user.permissionsIn("/", "").allows(READ, "news.eu")).isTrue();
+        assertThat(user.permissionsIn("/", "").allowsKey(READ, "amq.topic", "news.eu")).isFalse();
+        assertThat(user.permissionsIn("/", "").allowsSendingTo("news")).isFalse();
+        assertThat(user.permissionsIn("b", "").allowsSendingTo("news")).isTrue();
+    }
 }

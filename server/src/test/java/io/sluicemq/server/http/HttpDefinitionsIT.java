@@ -225,4 +225,13 @@ class HttpDefinitionsIT {
     void shouldRespondAsRabbitMqDoes(String path, int status) {
         assertThat(admin.get("/api/" + path).status()).isEqualTo(status);
     }
+
+    @Test
+    void shouldGrantNoRoleForATagThatHasNoneInRabbitMq() {
+        var response = post("definitions", "{'users': [{'name': 'crane', 'password_hash': '', 'tags': 'operator,night'}]}");
+
+        assertThat(response.http().body()).contains("a tag of user 'crane' was not applied");
+        assertThat(broker.users().find("crane").orElseThrow().role()).isEmpty();
+        assertThat(admin.delete("/api/users/crane").status()).isEqualTo(204);
+    }
 }

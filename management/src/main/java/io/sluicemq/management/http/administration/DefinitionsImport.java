@@ -326,6 +326,13 @@ final class DefinitionsImport {
         if (kind == AccountKind.USER && name.equals(GUEST) && !item.json().has("loopback_only")) {
             item.json().put("loopback_only", true); // RabbitMQ restricts guest in its configuration file
         }
+        if (kind == AccountKind.USER && !isOwnExport() && item.json().has("tags")) {
+            List<String> tags = new ArrayList<>(UserHttpRoutes.tags(item.json().path("tags")));
+            if (tags.removeIf(tag -> !UserHttpRoutes.role(List.of(tag)).equals(AdminRole.ofRabbitMqTags(List.of(tag))))) {
+                item.json().put("tags", String.join(",", tags));
+                warnings.add("a tag of " + kind.describe(name) + " was not applied: it grants no role in RabbitMQ");
+            }
+        }
         if (!isConfigured(kind, name)) {
             definitions(kind).put(name, new UserDefinition(
                     kind, name, UserHttpRoutes.read(item, UserHttpRoutes.readLimits(item)), new HashMap<>()));
@@ -350,9 +357,12 @@ final class DefinitionsImport {
         String name = item.text(kind.label());
         if (!isConfigured(kind, name)) {
             PermissionPatterns patterns = userRoutes.readPermissions(item);
-            boolean own = document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME);
-            permissionsOf(kind, name).put(host(item), own ? patterns : patterns.asInRabbitMq());
+            permissionsOf(kind, name).put(host(item), isOwnExport() ? patterns : patterns.asInRabbitMq());
         }
+    }
+
+    private boolean isOwnExport() {
+        return document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME);
     }
 
     private boolean isConfigured(AccountKind kind, String name) {

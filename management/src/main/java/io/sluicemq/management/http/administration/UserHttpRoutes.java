@@ -201,7 +201,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
     }
 
     /** Reads an array or a comma-separated string. */
-    private static List<String> tags(JsonNode tags) {
+    static List<String> tags(JsonNode tags) {
         String text = tags.isArray()
                 ? tags.valueStream().map(each -> each.asString("")).collect(Collectors.joining(","))
                 : tags.asString("");
@@ -212,7 +212,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
     }
 
     /** Returns the highest role among the tags, accepting RabbitMQ's names. Other tags grant nothing. */
-    private static Optional<AdminRole> role(List<String> names) {
+    static Optional<AdminRole> role(List<String> names) {
         return names.stream()
                 .flatMap(name -> AdminRole.ofTag(name.toLowerCase(Locale.ROOT)).stream())
                 .reduce((highest, role) -> role.includes(highest) ? role : highest);

@@ -237,7 +237,7 @@ class OAuth2LoginTest {
         broker.reload(ACCOUNTS + issuer.configuration(""));
 
         assertThatThrownBy(() -> subscribeDurably(issuer.sign(issuer.claims("olga").claim("scope",
-                "rabbitmq.read:*/news")))).hasMessageContaining("refused for user 'olga'");
+                "rabbitmq.read:*/amq.topic/news")))).hasMessageContaining("refused for user 'olga'");
     }
 
     private void subscribeDurably(String password) throws JMSException {
