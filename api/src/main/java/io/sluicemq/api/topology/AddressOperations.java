@@ -110,6 +110,9 @@ public interface AddressOperations {
     /** Returns whether a connection of this session's user owns the temporary queue or topic with this name. */
     boolean isOwnTemporary(String name);
 
+    /** Returns whether the queue with this name is a subscription that another user has created. */
+    boolean isOtherUsersSubscription(String name);
+
     /** Returns the name that {@link TopologyOperations#declareTemporaryQueue} gives to the queue with this ID. */
     String temporaryQueueName(String id);
 

@@ -5,6 +5,8 @@ import static io.sluicemq.api.Callback.rejectIf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -31,6 +33,7 @@ import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,11 +51,14 @@ final class AddressResolver {
     private final BrokerSession session;
     private final SessionAddressOperations operations;
     private final VirtualHost host;
+    private final Supplier<VirtualHostPermissions> permissions;
 
-    AddressResolver(BrokerSession session, SessionAddressOperations operations, VirtualHost host) {
+    AddressResolver(BrokerSession session, SessionAddressOperations operations, VirtualHost host,
+            Supplier<VirtualHostPermissions> permissions) {
         this.session = session;
         this.operations = operations;
         this.host = host;
+        this.permissions = permissions;
     }
 
     /** Returns null for a name without the separator, and if a resource has the literal name. */
@@ -139,7 +145,7 @@ final class AddressResolver {
         boolean multicast = type != null
                 ? type == RoutingType.MULTICAST
                 : isDeclaredTopic(name) || (anycast
-                        ? supports(name, RoutingType.MULTICAST) && !isTemporaryQueue(name)
+                        ? supports(name, RoutingType.MULTICAST) && !isTemporaryQueue(name) && mayWriteTopic(name)
                         : !isDefined(name) && isTopicByDefault(destination));
         if (multicast) {
             return new PublishDestination(
@@ -178,7 +184,12 @@ final class AddressResolver {
                 || configuredType(destination.name()) == RoutingType.MULTICAST
                         ? !isTemporaryQueue(destination.name())
                         : queue != null && queue.spec().arguments().containsKey(QueueSpec.AUTO_CREATED);
-        return applies && hasSubscribers(destination.name());
+        return applies && hasSubscribers(destination.name()) && mayWriteTopic(destination.name());
+    }
+
+    /** A sender who may write only to the queue neither reaches a subscriber nor is refused because of one. */
+    private boolean mayWriteTopic(String name) {
+        return permissions.get().allowsKey(Permission.WRITE, AddressOperations.TOPIC_EXCHANGE, name);
     }
 
     private boolean hasSubscribers(String topic) {
@@ -220,6 +231,7 @@ final class AddressResolver {
         private final Destination destination;
         private Object version;
         private Object settings = host.settings();
+        private Object granted = permissions.get();
         private PublishDestination target;
         private boolean valid;
 
@@ -233,7 +245,7 @@ final class AddressResolver {
 
         @Override
         public PublishDestination current() {
-            if (version != host.table().version() || settings != host.settings()) {
+            if (version != host.table().version() || settings != host.settings() || granted != permissions.get()) {
                 refresh();
             }
             return target;
@@ -248,6 +260,7 @@ final class AddressResolver {
         private void refresh() {
             version = host.table().version();
             settings = host.settings();
+            granted = permissions.get();
             PublishDestination found = find(destination);
             // A producer learns that its exchange was deleted, instead of publishing to a topic without subscribers.
             boolean lostExchange = target.routingKey() == null && !isExchange(target.exchange())

@@ -2,6 +2,7 @@ package io.sluicemq.broker.address;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Destination;
@@ -30,6 +31,7 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Changes the topology through its session, which authorizes each step. Temporary topics need no permission. */
@@ -49,12 +51,12 @@ public final class SessionAddressOperations implements AddressOperations {
     private final Set<String> temporaryTopics = new HashSet<>(0);
 
     public SessionAddressOperations(BrokerSession session, QueueOwner owner, VirtualHost host,
-            BiFunction<String, String, QueueProxy[]> router) {
+            Supplier<VirtualHostPermissions> permissions, BiFunction<String, String, QueueProxy[]> router) {
         this.router = router;
         this.session = session;
         this.owner = owner;
         this.host = host;
-        this.resolver = new AddressResolver(session, this, host);
+        this.resolver = new AddressResolver(session, this, host, permissions);
     }
 
     @Override
@@ -255,6 +257,12 @@ public final class SessionAddressOperations implements AddressOperations {
     public boolean isOwnTemporary(String name) {
         return host.table().queue(name) instanceof QueueProxy queue && isOwn(queue.ownership())
                 || host.table().exchange(name) instanceof Exchange<QueueProxy> topic && isOwn(topic.spec().ownership());
+    }
+
+    @Override
+    public boolean isOtherUsersSubscription(String name) {
+        return host.table().queue(name) instanceof QueueProxy queue && queue.ownership().user() instanceof String user
+                && !user.equals(owner.principal().id());
     }
 
     private boolean isOwn(Ownership ownership) {

@@ -10,6 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations.TopicRoute;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -18,6 +19,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopMetrics;
+import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.TopologyWriter;
@@ -161,6 +163,14 @@ final class Authorizer {
         if (topic != null && !mayReadTopicOf(queue)) {
             return deny(Permission.READ, Kind.EXCHANGE, topic.toString());
         }
+        // The first anycast queue defines its address, and keeps others from creating the queue of that name.
+        if (topic != null && queue.routingType() == RoutingType.ANYCAST
+                && !(host.table().address(queue.address()) instanceof Address<?> address
+                        && address.supports(RoutingType.ANYCAST))
+                && (queue.exclusive() || !permissions().allows(Permission.CONFIGURE, queue.name()))
+                && configureAddress(queue.address()) instanceof BrokerError refusal) {
+            return refusal;
+        }
         if (host.rules().virtualTopicOf(queue.name()) instanceof String virtual
                 && !mayReadFrom(TOPIC_EXCHANGE, virtual)) {
             return deny(Permission.READ, Kind.EXCHANGE, virtual);
@@ -250,8 +260,14 @@ final class Authorizer {
             case ORDINARY -> granted;
             case TEMPORARY -> granted || queue.ownership().connection() == session;
             case INTERNAL -> granted && session.isAdmin(); // it holds the messages of other addresses
-            case SUBSCRIPTION -> granted || mayReadSubscription(queue);
+            case SUBSCRIPTION -> granted && isOpenByName(name) || mayReadSubscription(queue);
         };
+    }
+
+    /** A subscriber always needs the topic, and a permission for queues alone opens no user's subscription. */
+    private boolean isOpenByName(String subscription) {
+        return ownershipOf(subscription).user() == null || permissions().allowsExchange(Permission.READ, subscription)
+                && (session.isAdmin() || !ownsSubscription(subscription));
     }
 
     /** An unshared subscription is its owner's alone. Every binding counts, because each one adds messages. */

@@ -112,7 +112,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.producers = new SessionProducers(this, spec, registry, budget, authorizer);
         this.consumers = new SessionConsumers(this, registry, budget, authorizer, protocol);
         this.addresses = new SessionAddressOperations(
-                this, this, host, (exchange, key) -> producers.routeFor(RouteProbe.of(exchange, key)).targets());
+                this, this, host, authorizer::permissions,
+                (exchange, key) -> producers.routeFor(RouteProbe.of(exchange, key)).targets());
     }
 
     @Override

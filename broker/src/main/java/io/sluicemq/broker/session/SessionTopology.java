@@ -29,10 +29,14 @@ import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Authorizes a session's topology requests and sends each to the loop of its virtual host or queue. */
@@ -43,6 +47,12 @@ public final class SessionTopology implements TopologyOperations {
     private final VirtualHost host;
     private final LoopContext context;
     private final Authorizer authorizer;
+
+    /** The bindings that this session has created and that may still be {@linkplain #isTemporary temporary}. */
+    private final Set<BindingSpec> temporaryBindings = new LinkedHashSet<>(0);
+
+    /** The size of that set after it last dropped the bindings that no longer exist. */
+    private int prunedSize;
 
     SessionTopology(ServerSession session, Authorizer authorizer) {
         this.session = session;
@@ -186,9 +196,40 @@ public final class SessionTopology implements TopologyOperations {
     public void bind(BindingSpec binding, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.bind(binding), callback)) {
             add(binding, ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
-                    this.<@Nullable Void>rechecking(callback),
+                    this.<@Nullable Void>rechecking(Callback.then(() -> {
+                        track(binding);
+                        callback.onSuccess(null);
+                    }, callback::onFailure)),
                     (topology, response) -> topology.bind(session, binding, response));
         }
+    }
+
+    private void track(BindingSpec binding) {
+        if (isTemporary(binding) && temporaryBindings.add(withoutArguments(binding))
+                && temporaryBindings.size() > 2 * prunedSize) {
+            temporaryBindings.retainAll(
+                    trackedBindings().map(each -> withoutArguments(each.toSpec())).collect(Collectors.toSet()));
+            prunedSize = temporaryBindings.size();
+        }
+    }
+
+    private static BindingSpec withoutArguments(BindingSpec spec) {
+        return new BindingSpec(spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), Map.of());
+    }
+
+    private Stream<Binding> trackedBindings() {
+        RoutingTable<QueueProxy> table = host.table();
+        return temporaryBindings.stream().filter(this::isTemporary).map(BindingSpec::destination).distinct()
+                .flatMap(to -> Stream.concat(table.bindingsToQueue(to).stream(), table.bindingsToExchange(to).stream()))
+                .filter(each -> temporaryBindings.contains(withoutArguments(each.toSpec())));
+    }
+
+    /** Returns whether a binding leads from the user's temporary topic, or to a temporary queue without an owner. */
+    private boolean isTemporary(BindingSpec binding) {
+        return session.addresses().isOwnTemporary(binding.source())
+                || !binding.toExchange() && host.table().queue(binding.destination()) instanceof QueueProxy queue
+                        && !queue.spec().exclusive() && !queue.spec().durable()
+                        && (queue.spec().autoDelete() || queue.ownership().is(Ownership.Kind.TEMPORARY));
     }
 
     /** A change of permissions cannot revoke a route that is still on its way to the routing table. */
@@ -217,10 +258,10 @@ public final class SessionTopology implements TopologyOperations {
                 }
             }
         }
+        bindings.removeIf(binding -> authorizer.bindFrom(binding.source(), binding.routingKey()) == null);
+        trackedBindings().filter(binding -> authorizer.bind(binding.toSpec()) != null).forEach(bindings::add);
         for (Binding binding : bindings) {
-            if (authorizer.bindFrom(binding.source(), binding.routingKey()) != null) {
-                host.change(context.loop, topology -> topology.publishRemoval(host.table().unbind(binding)));
-            }
+            host.change(context.loop, topology -> topology.publishRemoval(host.table().unbind(binding)));
         }
     }
 

@@ -228,7 +228,8 @@ class HttpDefinitionsIT {
 
     @Test
     void shouldGrantNoRoleForATagThatHasNoneInRabbitMq() {
-        var response = post("definitions", "{'users': [{'name': 'crane', 'password_hash': '', 'tags': 'operator,night'}]}");
+        var response =
+                post("definitions", "{'users': [{'name': 'crane', 'password_hash': '', 'tags': 'operator,night'}]}");
 
         assertThat(response.http().body()).contains("a tag of user 'crane' was not applied");
         assertThat(broker.users().find("crane").orElseThrow().role()).isEmpty();

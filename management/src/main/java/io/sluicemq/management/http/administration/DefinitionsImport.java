@@ -328,7 +328,8 @@ final class DefinitionsImport {
         }
         if (kind == AccountKind.USER && !isOwnExport() && item.json().has("tags")) {
             List<String> tags = new ArrayList<>(UserHttpRoutes.tags(item.json().path("tags")));
-            if (tags.removeIf(tag -> !UserHttpRoutes.role(List.of(tag)).equals(AdminRole.ofRabbitMqTags(List.of(tag))))) {
+            if (tags.removeIf(
+                    tag -> !UserHttpRoutes.role(List.of(tag)).equals(AdminRole.ofRabbitMqTags(List.of(tag))))) {
                 item.json().put("tags", String.join(",", tags));
                 warnings.add("a tag of " + kind.describe(name) + " was not applied: it grants no role in RabbitMQ");
             }

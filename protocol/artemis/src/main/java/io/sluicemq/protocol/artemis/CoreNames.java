@@ -138,11 +138,18 @@ final class CoreNames {
         for (String candidate : List.of(queueName(simple), TEMPORARY_SUBSCRIPTION + simple,
                 subscription(simple).queueName())) {
             if (addresses.queueSpec(candidate) instanceof QueueSpec found
+                    && !(found.exclusive() && isOtherUsersAlias(simple, found))
                     && (simple.equals(coreName) || belongsTo(found, addressPart(name)))) {
                 return found;
             }
         }
         return null;
+    }
+
+    /** Returns whether a name leads to a queue only because another user has chosen it for a subscription. */
+    boolean isOtherUsersAlias(String name, QueueSpec queue) {
+        return !withoutPrefix(name).equals(queue.name()) && !name.contains(SEPARATOR)
+                && addresses.isOtherUsersSubscription(queue.name());
     }
 
     private boolean belongsTo(QueueSpec queue, String address) {

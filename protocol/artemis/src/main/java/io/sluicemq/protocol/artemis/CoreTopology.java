@@ -95,7 +95,7 @@ final class CoreTopology {
                 session.fail(call, missing(name));
             }
         };
-        if (isCreatedOnUse(name) && visibleSource(name) == null) {
+        if (isCreatedOnUse(name) && queueOfAddress(name) == null) {
             if (isWildcard(name)) {
                 session.fail(call, WILDCARD_QUEUE);
                 return;
@@ -131,8 +131,13 @@ final class CoreTopology {
                         && broker.topology().checkAddressAccess(queue.address()) == null ? queue : null;
     }
 
+    /** Like {@link #visibleSource}, where the client means an address, which another user's subscription must not hide. */
+    private @Nullable QueueSpec queueOfAddress(String name) {
+        return visibleSource(name) instanceof QueueSpec queue && !names.isOtherUsersAlias(name, queue) ? queue : null;
+    }
+
     void queryQueue(String name) {
-        if (visibleSource(name) instanceof QueueSpec queue) {
+        if ((name.equals(lastQueriedAddress) ? queueOfAddress(name) : visibleSource(name)) instanceof QueueSpec queue) {
             broker.topology().findQueue(queue.name(), session.commands.request(
                     status -> sendQueueInfo(name, queue, status.consumers(), status.readyMessages()),
                     error -> sendQueueInfo(name, error instanceof BrokerError.NotFound ? null : queue, 0, 0)));
@@ -191,7 +196,7 @@ final class CoreTopology {
         String name = CoreNames.withoutPrefix(address);
         Set<String> queues = new LinkedHashSet<>();
         // The clients expect a temporary topic to have one queue besides its subscriptions.
-        boolean isQueue = visibleSource(address) != null;
+        boolean isQueue = queueOfAddress(address) != null;
         if (!isQueue && !CoreNames.isGenerated(name) && !ServiceNames.acceptsRequests(name)
                 && broker.topology().checkAddressAccess(CoreNames.addressPart(name)) instanceof BrokerError refusal) {
             session.fail(CALL, CoreError.of(refusal));
@@ -270,7 +275,8 @@ final class CoreTopology {
             }
         } else if (!request.shared && (request.autoCreated && request.address.equals(request.name)
                 ? visibleSource(name)
-                : visibleQueue(name)) != null) {
+                : visibleQueue(name)) instanceof QueueSpec existing
+                && !(request.address.equals(request.name) && names.isOtherUsersAlias(name, existing))) {
             if (request.requiresResponse) {
                 session.fail(call, new CoreError(CoreError.QUEUE_EXISTS, "queue '" + name + "' already exists"));
             }

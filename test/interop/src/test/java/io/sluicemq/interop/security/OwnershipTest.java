@@ -471,6 +471,110 @@ class OwnershipTest {
         assertThat(stomp("SUBSCRIBE\ndestination:/queue/signed\nid:1")).startsWith("MESSAGE").doesNotContain(BOSS);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldNotLetAnotherUsersSubscriptionHideAQueue(boolean temporary) throws Exception {
+        broker.grant("", "", "bait");
+        String name = "invoices-" + temporary;
+        if (temporary) {
+            core(ANN).createQueue(QueueConfiguration.of(name).setAddress("bait").setTemporary(true).setDurable(false));
+        } else {
+            Session ann = jms("Core", ANN, null);
+            ann.createSharedDurableConsumer(ann.createTopic("bait"), name).close();
+        }
+        Session boss = jms("Core", BOSS, null);
+        MessageConsumer consumer = boss.createConsumer(boss.createQueue(name));
+
+        boss.createProducer(boss.createTopic("bait")).send(boss.createTextMessage("forged"));
+        boss.createProducer(boss.createQueue(name)).send(boss.createTextMessage("genuine"));
+
+        assertThat(consumer.receive(10_000).getBody(String.class)).isEqualTo("genuine");
+    }
+
+    @Test
+    void shouldNotLetAReadersTemporaryQueueDefineAnAddress() throws Exception {
+        broker.grant("", "", "tasks");
+
+        assertThatThrownBy(() -> core(ANN).createQueue(QueueConfiguration.of("squatter").setAddress("tasks")
+                .setRoutingType(RoutingType.ANYCAST).setTemporary(true).setDurable(false)))
+                .isInstanceOf(ActiveMQSecurityException.class);
+        channel(BOSS).queueDeclare("tasks", false, false, false, Map.of());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"work.a", "work.*"})
+    void shouldKeepASenderWithAQueuePermissionIndependentOfSubscribers(String topic) throws Exception {
+        broker.grant("", "queues:work.a", "");
+        Channel boss = channel(BOSS);
+        boss.queueDeclare("work.a", true, false, false, Map.of());
+        ClientSession subscriber = core(BOSS);
+        subscriber.createQueue(
+                QueueConfiguration.of("copy-" + topic).setAddress(topic).setTemporary(true).setDurable(false));
+        ClientSession ann = core(ANN);
+
+        ann.createProducer("work.a").send(ann.createMessage(true));
+
+        assertThat(boss.queueDelete("work.a").getMessageCount()).isOne();
+        assertThat(subscriber.queueQuery(SimpleString.of("copy-" + topic)).getMessageCount()).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "auto-deleted"})
+    void shouldRemoveTheRevokedBindingOfATemporaryQueueThatIsNotExclusive(String name) throws Exception {
+        broker.grant("queues:#", "queues:#", "queues:# bonuses rain");
+        Channel ann = channel(ANN);
+        String queue = ann.queueDeclare(name, false, false, !name.isEmpty(), Map.of()).getQueue();
+        ann.queueBind(queue, "amq.topic", "rain");
+        ann.queueBind(queue, "amq.topic", "bonuses");
+        ClientSession observer = core(BOSS);
+        assertThat(isSubscribed(observer, "bonuses", queue)).isTrue();
+
+        broker.grant("queues:#", "queues:#", "queues:# rain");
+
+        await().until(() -> !isSubscribed(observer, "bonuses", queue));
+        assertThat(isSubscribed(observer, "rain", queue)).isTrue();
+    }
+
+    @Test
+    void shouldRemoveARevokedBindingFromATemporaryTopic() throws Exception {
+        channel(BOSS).queueDeclare("ledger", false, false, false, Map.of());
+        broker.grant("", "ledger", "#");
+        String topic = jms("AMQP", ANN, null).createTemporaryTopic().getTopicName();
+        channel(ANN).queueBind("ledger", topic, "");
+        ClientSession observer = core(BOSS);
+        assertThat(isSubscribed(observer, topic, "ledger")).isTrue();
+
+        broker.grant("", "", "#");
+
+        await().until(() -> !isSubscribed(observer, topic, "ledger"));
+    }
+
+    private static boolean isSubscribed(ClientSession observer, String topic, String queue) throws Exception {
+        return observer.addressQuery(SimpleString.of(topic)).getQueueNames().contains(SimpleString.of(queue));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"queues:#", "rabbitmq-regex:^(?:amq.gen|.*subscription)"})
+    void shouldEndARevokedSubscriptionDespiteAPermissionForItsQueue(String queues) throws Exception {
+        broker.grant("", "", queues + " rumors");
+        Session ann = jms("AMQP", ANN, null);
+        MessageConsumer consumer = ann.createConsumer(ann.createTopic("rumors"));
+
+        broker.grant("", "", queues);
+
+        await().untilAsserted(() -> assertThatThrownBy(consumer::getMessageSelector).isInstanceOf(JMSException.class));
+    }
+
+    @Test
+    void shouldNotOpenASubscriptionToAPermissionForQueues() throws Exception {
+        Session boss = jms("AMQP", BOSS, "board");
+        boss.createDurableSubscriber(boss.createTopic("mergers"), "all").close();
+        channel(BOSS).queueDeclarePassive("subscription:board:all");
+        broker.grant("", "", "queues:#");
+
+        assertRefused(channel -> channel.basicGet("subscription:board:all", true));
+    }
+
     /** Sends one frame as ann, and returns the broker's next frame. */
     private static String stomp(String frame) throws Exception {
         try (Socket socket = new Socket("127.0.0.1", broker.broker.amqpPort())) {
