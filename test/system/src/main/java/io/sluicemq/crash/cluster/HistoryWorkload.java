@@ -359,7 +359,7 @@ final class HistoryWorkload implements AutoCloseable {
 
     /** Pauses the producers, and optionally the consumers, until {@link #resume}. Waits for their operations to end. */
     void pause(boolean consumers) throws InterruptedException {
-        producersPaused = true;
+        pauseProducers();
         consumersPaused = consumers;
         cluster.await("the clients of vhost " + profile.virtualHost() + " pause",
                 () -> activeProducers.get() == 0 && (!consumers || activeConsumers.get() == 0));
@@ -378,7 +378,7 @@ final class HistoryWorkload implements AutoCloseable {
 
     /** Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies. */
     long audit(String node) throws InterruptedException {
-        producersPaused = true;
+        pauseProducers();
         // This message is behind any that should not be in the queue.
         awaitConfirm(node, 0);
         var confirmed = new AtomicReference<Long>();
@@ -396,6 +396,11 @@ final class HistoryWorkload implements AutoCloseable {
         for (int idle = 0; idle < 3;) {
             idle = consume(client, RETAINED, 500) ? 0 : idle + 1;
         }
+    }
+
+    /** Does not wait for the operations in progress. */
+    void pauseProducers() {
+        producersPaused = true;
     }
 
     void resume() {

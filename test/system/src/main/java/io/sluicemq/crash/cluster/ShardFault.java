@@ -7,21 +7,21 @@ import java.util.stream.Stream;
 /** The faults of {@link ShardFaultCampaign}. Those that take longest have the lowest weight. */
 enum ShardFault {
     /** Kills any process. */
-    KILL(2),
+    KILL(3),
     KILL_LEADER(1),
     /** Withholds traffic between shards, so that they have messages in doubt, and then kills one. */
     PARTITION_AND_KILL(1),
     /** Stops a single broker or the leader with SIGSTOP. */
-    PAUSE(2),
+    PAUSE(4),
     /** Withholds the traffic to or from random shards, and then delivers it or closes the connections. */
-    PARTITION(3),
+    PARTITION(5),
     /** A pause or partition that begins during a move and outlasts the timeout of the control connections. */
     LONG_OUTAGE(1),
     /** Cuts the leader off from its followers during a move, and sometimes from other shards too. */
     ISOLATE_LEADER(1),
-    MOVE(2),
+    MOVE(4),
     /** Kills the source, the target or the catalog's leader during a move. */
-    MOVE_AND_KILL(3),
+    MOVE_AND_KILL(4),
     /** Adds a shard, or else drains and removes one, sometimes with a kill during the drain. */
     ADD_OR_DRAIN(2),
     /** Drains the cluster, and then returns the catalog and a partition to it. */

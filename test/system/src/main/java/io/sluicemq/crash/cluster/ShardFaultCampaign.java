@@ -45,10 +45,10 @@ public final class ShardFaultCampaign implements Callable<Integer> {
     private List<ShardFault> faults = new ArrayList<>(ShardFault.weighted());
 
     @Option(names = "--election-millis", description = "The cluster's election-timeout.")
-    private int electionMillis = 1_500;
+    private int electionMillis = 1_000;
 
     @Option(names = "--pause-millis", description = "A client's longest pause between two operations.")
-    private int pauseMillis = 300;
+    private int pauseMillis = 500;
 
     @Option(names = "--aot-cache", description = "An AOT cache to share between runs of one build; created if missing.")
     private Path aotCache;

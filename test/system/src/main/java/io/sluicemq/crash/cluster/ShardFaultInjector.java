@@ -257,6 +257,7 @@ final class ShardFaultInjector {
 
     private void wipeShard(String shard) throws IOException, InterruptedException {
         moveOff(shard, "/");
+        workload.histories.get(PARTITIONED).pauseProducers();
         consumeAll(ORDINARY);
         consumeAll(PARTITIONED);
         shards.awaitEmptyPartitions();

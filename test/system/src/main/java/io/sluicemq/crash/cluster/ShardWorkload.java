@@ -77,6 +77,7 @@ final class ShardWorkload implements AutoCloseable {
 
     /** Verifies all histories through one process, and returns the number of confirmed copies. */
     long audit(String process) throws InterruptedException {
+        histories.values().forEach(HistoryWorkload::pauseProducers); // all backlogs drain at the same time
         long confirmed = 0;
         for (HistoryWorkload history : histories.values()) {
             confirmed += history.audit(process);
