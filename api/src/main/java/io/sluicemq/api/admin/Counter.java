@@ -86,9 +86,9 @@ public enum Counter {
     // ---- flow control
 
     PRODUCERS_BLOCKED("sluicemq_producers_blocked",
-            "Producers blocked waiting for address capacity or an alarm or credit."),
+            "Producers blocked waiting for address capacity or credit."),
     PRODUCER_BLOCKS("sluicemq_producer_blocks_total", "Number of times a producer became blocked."),
-    PARKED_MESSAGES("sluicemq_messages_parked", "Received messages waiting for address capacity."),
+    PARKED_MESSAGES("sluicemq_messages_parked", "Received messages waiting for address capacity or an alarm."),
     INPUT_BYTES("sluicemq_input_bytes", "Memory used by input that is not yet in a queue."),
     PARKED_BYTES("sluicemq_parked_bytes", "Size of parked messages."),
     REFUSED_BY_POLICY("sluicemq_messages_refused_total",
