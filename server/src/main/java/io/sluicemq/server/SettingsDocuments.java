@@ -9,7 +9,6 @@ import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
-import io.sluicemq.shard.ShardOrigin;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.EpochEndedException;
@@ -41,6 +40,8 @@ final class SettingsDocuments {
     private static final Logger LOG = LoggerFactory.getLogger(SettingsDocuments.class);
 
     private final BrokerRuntime runtime;
+    private final long startedMillis = System.currentTimeMillis();
+    private volatile boolean readinessStored;
 
     /** Null if the broker keeps nothing after it stops. */
     private final @Nullable Path data;
@@ -103,48 +104,33 @@ final class SettingsDocuments {
         }
     }
 
-    /** Like {@link #readShard}, for an engine that starts. A copy of a data directory counts as restored. */
+    /**
+     * Like {@link #readShard}, for an engine that starts. A cluster that was confirmed while this process was running
+     * cannot have been restored since, so its failover needs no other shard.
+     */
     LocalShard openShard(ShardList configured) {
         LocalShard state = readShard(configured);
-        if (state.confirmed() && isCopy()) {
-            state = state.withConfirmed(false);
-            put(LocalShard.FILE, state.text());
-        }
-        recordOrigin();
-        return state;
+        boolean failover = !readiness().contains(NotReadyReason.CATALOG_UNCONFIRMED) && readinessText()
+                .filter(text -> Long.parseLong(text.substring(text.lastIndexOf(' ') + 1)) > startedMillis).isPresent();
+        readinessStored = false;
+        return failover ? state : state.afterRestart();
     }
 
-    boolean isCopy() {
-        try {
-            return new ShardOrigin(Objects.requireNonNull(data)).isCopy();
-        } catch (IOException e) {
-            throw unusableOrigin(e);
-        }
-    }
-
-    void recordOrigin() {
-        try {
-            new ShardOrigin(Objects.requireNonNull(data)).record();
-        } catch (IOException e) {
-            throw unusableOrigin(e);
-        }
-    }
-
-    private StartupException unusableOrigin(IOException e) {
-        return new StartupException(
-                "cannot use " + ShardOrigin.FILE + " in " + data + ": " + FileErrorFormatter.describe(e), e);
-    }
-
-    /** Tells the followers, if there are any, why their shard cannot serve. */
+    /** Tells the followers, if there are any, why their shard cannot serve, and when this leader has found that. */
     void putReadiness(List<NotReadyReason> reasons) {
-        if (runtime.node().isPresent() && !reasons.equals(readiness())) {
-            put(READINESS, reasons.toString());
+        if (runtime.node().isPresent() && !(readinessStored && reasons.equals(readiness()))) {
+            put(READINESS, reasons + " " + System.currentTimeMillis());
+            readinessStored = true;
         }
+    }
+
+    private Optional<String> readinessText() {
+        return runtime.node().flatMap(node -> Optional.ofNullable(node.cluster().documents().get(READINESS)))
+                .map(content -> new String(content, StandardCharsets.UTF_8));
     }
 
     List<NotReadyReason> readiness() {
-        return runtime.node().flatMap(node -> Optional.ofNullable(node.cluster().documents().get(READINESS)))
-                .map(content -> new String(content, StandardCharsets.UTF_8))
+        return readinessText()
                 .map(text -> Stream.of(NotReadyReason.values()).filter(each -> text.contains(each.name())).toList())
                 .orElse(List.of(NotReadyReason.CATALOG_UNCONFIRMED));
     }

@@ -115,9 +115,6 @@ final class SharedSettings {
         if (shard != null && joined) {
             load(shard.catalog());
         }
-        if (started.shards() != null && !documents.isCopy()) {
-            documents.recordOrigin(); // also on a follower, whose copy may lead later
-        }
         if (started.cluster() != null || started.shards() != null) {
             runtime.users().replicateWith(
                     this::storeUsers, () -> runtime.shards().ifPresent(each -> each.node().awaitOtherShards()));

@@ -11,7 +11,7 @@ public enum NotReadyReason {
     NO_QUORUM("this node cannot reach a majority of the cluster"),
     CATCHING_UP("this node is copying or recovering the cluster's data"),
     NOT_LEADER("this node does not serve as the cluster's leader"),
-    CATALOG_UNCONFIRMED("this shard has a new or restored data directory and has not reached the catalog"),
+    CATALOG_UNCONFIRMED("this shard has not confirmed its placements with the other shards since it started"),
     VIRTUAL_HOSTS_MISSING("this shard lacks the data of virtual hosts that the catalog places on it"),
     DRAINING("this shard is draining"),
     LOOPS_STUCK("an event loop did not respond in time");

@@ -29,7 +29,7 @@ public record CatalogOperations(CatalogReplica replica) {
     public CompletableFuture<Catalog> accept(String shard) {
         return replica.update(catalog -> {
             ShardStatus status = requireRunning(catalog.member(shard).name());
-            LocalShard target = new LocalShard(shard, true, false, status.copies(), catalog);
+            LocalShard target = new LocalShard(shard, true, false, false, status.copies(), catalog);
             Catalog next = catalog;
             for (String name : target.missing()) {
                 Placement lost = requireNonNull(catalog.placements().get(name));
@@ -68,7 +68,7 @@ public record CatalogOperations(CatalogReplica replica) {
             long highest = statuses.values().stream().flatMap(each -> each.copies().values().stream())
                     .mapToLong(copy -> Math.max(copy.epoch(), copy.move()))
                     .reduce(catalog.revision().number(), Math::max);
-            Catalog next = catalog.withRevision(new CatalogRevision(catalog.revision().generation(), highest, "", ""));
+            Catalog next = catalog.withRevision(new CatalogRevision(catalog.revision().generation(), highest, "", "", Map.of()));
             for (String name : statuses.values().stream().flatMap(each -> each.copies().keySet().stream()).distinct()
                     .toList()) {
                 next = rebuild(next, name);

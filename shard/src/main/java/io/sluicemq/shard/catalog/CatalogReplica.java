@@ -15,7 +15,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -79,6 +81,8 @@ public final class CatalogReplica implements PlacementView {
     /** The connected shards. */
     private final Map<String, Peer> peers = new TreeMap<>();
     private final List<Waiter> waiters = new ArrayList<>();
+    /** The targets of the moves that were open at a restart. A restored catalog may have lost their commits. */
+    private final Set<String> unheardTargets = new TreeSet<>();
     private volatile LocalShard state;
     private volatile @Nullable LocalShard applied;
     private volatile Map<String, ShardStatus> statuses = Map.of();
@@ -101,6 +105,11 @@ public final class CatalogReplica implements PlacementView {
         this.executor = executor;
         this.delayed = delayed;
         this.startId = startId;
+        for (Placement placement : stored.catalog().placements().values()) {
+            if (stored.restarted() && placement.move() instanceof Placement.Move move) {
+                unheardTargets.add(move.target());
+            }
+        }
         network.serve(FETCH, (_, _) -> submit(() -> CatalogJson.encode(state.catalog())));
         network.serve(WRITE,
                 (_, body) -> submit(() -> CatalogJson.encode(write(CatalogJson.decode(body, Catalog.class)))));
@@ -170,13 +179,14 @@ public final class CatalogReplica implements PlacementView {
         if (status == null) {
             return "the catalog on shard " + shard + " is unavailable: " + disconnection(shard);
         }
-        if (status.catalogLost()) {
+        if (statuses.values().stream().anyMatch(
+                each -> each.catalogLost() && each.stored().generation() >= status.stored().generation())) {
             return "shard " + shard + " has lost revisions of the catalog, because its data directory is empty or"
                     + " restored: run 'sluicemq shard recover'";
         }
         return status.confirmed() && own.joined()
                 ? null
-                : "the catalog on shard " + shard + " is new or restored, and has not reached all shards yet";
+                : "the catalog on shard " + shard + " is starting, and has not reached all shards yet";
     }
 
     private String disconnection(String shard) {
@@ -241,6 +251,7 @@ public final class CatalogReplica implements PlacementView {
         return submit(() -> {
             Catalog next = rebuild.apply(state.catalog()).withShard(state.name());
             store(state.withConfirmed(true).withCatalog(revise(next, 1), false));
+            unheardTargets.clear();
             return state.catalog();
         });
     }
@@ -259,20 +270,27 @@ public final class CatalogReplica implements PlacementView {
         if (!state.holdsCatalog() || !proposed.revision().equals(state.catalog().revision()) || isBehind()) {
             throw new ShardRequestException("shard " + state.name() + " does not have the latest catalog");
         }
+        if (!unheardTargets.isEmpty()) {
+            throw new ShardRequestException(
+                    "the catalog has restarted during a move, and waits for its target " + unheardTargets);
+        }
         // A read is stored too, which a cluster's former leader cannot do.
         store(state.withCatalog(proposed.equals(state.catalog()) ? proposed : revise(proposed, 0), false));
         return new WriteResult(true, state.catalog());
     }
 
     private Catalog revise(Catalog next, int generations) {
-        return next.withRevision(new CatalogRevision(
-                next.revision().generation() + generations, next.nextEpoch(), state.name(), startId));
+        return next.withRevision(next.revision().next(generations, state.name(), startId));
     }
 
     private void receive(Catalog other) {
         if (other.revision().isAfter(state.catalog().revision())
                 && (!state.joined() || other.id().equals(state.catalog().id()))) {
             boolean lost = other.shard().equals(state.name()) && other.revision().author().equals(state.name());
+            CatalogRevision own = state.catalog().revision();
+            if (other.revision().generation() == own.generation()) {
+                lost |= other.revision().divergesFrom(own) || (state.catalogLost() && !state.holdsCatalog());
+            }
             store(state.withCatalog(other, lost));
         }
     }
@@ -335,6 +353,9 @@ public final class CatalogReplica implements PlacementView {
             });
         }
         Map<String, ShardStatus> all = collectStatuses();
+        if (!isBehind()) {
+            unheardTargets.removeIf(shard -> all.containsKey(shard) || !state.holdsCatalog());
+        }
         peers.values().forEach(peer -> peer.send(requireNonNull(all.get(state.name()))));
         if (!all.equals(statuses)) {
             statuses = all;
@@ -364,7 +385,8 @@ public final class CatalogReplica implements PlacementView {
 
     /**
      * An empty or restored directory cannot know what it has lost. It has the latest catalog once it has that of the
-     * catalog shard, or the newest of all shards. If no shard has one, the catalog shard creates it.
+     * catalog shard, or the newest of all shards. If no shard has one, the catalog shard creates it. After a restart, any
+     * confirmed shard suffices, because all shards store the intent of a move before its copy begins.
      */
     private void confirm() {
         if (state.confirmed() || isBehind()) {
@@ -373,7 +395,8 @@ public final class CatalogReplica implements PlacementView {
         Map<String, ShardStatus> all = collectStatuses();
         boolean metAll = all.keySet().containsAll(state.catalog().memberNames());
         if (state.joined()) {
-            if (metAll || (all.get(state.catalog().shard()) instanceof ShardStatus status && status.confirmed())) {
+            if (metAll || (state.restarted() && all.values().stream().anyMatch(ShardStatus::confirmed))
+                    || (all.get(state.catalog().shard()) instanceof ShardStatus status && status.confirmed())) {
                 store(state.withConfirmed(true));
             }
         } else if (metAll && state.holdsCatalog()) {

@@ -16,12 +16,14 @@ import org.jspecify.annotations.Nullable;
  * The durable state of this shard. The journal records the copies. The rest is stored in {@value #FILE}, which a
  * cluster replicates. Immutable.
  *
- * @param confirmed false for an empty or restored data directory, until it is known to have the latest catalog
- * @param catalogLost whether this is the catalog shard and has met one of its own revisions that it did not have
+ * @param confirmed false after a start, until other shards have shown that the placements are not outdated
+ * @param restarted whether the directory was confirmed before this start, unlike an empty one or a backup. It may still
+ *     be a restored snapshot of a volume, which leaves no local evidence.
+ * @param catalogLost whether this shard has found that the catalog shard has lost revisions
  * @param copies the virtual hosts in this shard's journal, by name
  */
 public record LocalShard(
-        String name, boolean confirmed, boolean catalogLost, Map<String, VirtualHostCopy> copies,
+        String name, boolean confirmed, boolean restarted, boolean catalogLost, Map<String, VirtualHostCopy> copies,
         Catalog catalog) {
 
     public static final String FILE = "catalog.json";
@@ -36,7 +38,7 @@ public record LocalShard(
 
     /** Returns the state of a shard that has not joined the others. It is never stored. */
     public static LocalShard initial(ShardList configured) {
-        return new LocalShard(configured.self(), false, false, Map.of(),
+        return new LocalShard(configured.self(), false, false, false, Map.of(),
                 new Catalog("", CatalogRevision.NONE, configured.catalog(), configured.shards(), Map.of(), Map.of(), "",
                         ""));
     }
@@ -47,11 +49,11 @@ public record LocalShard(
         if (stored.format != FORMAT) {
             throw new IllegalArgumentException("expected format " + FORMAT + ", found " + stored.format);
         }
-        return new LocalShard(stored.name, stored.confirmed, stored.catalogLost, Map.of(), stored.catalog);
+        return new LocalShard(stored.name, stored.confirmed, false, stored.catalogLost, Map.of(), stored.catalog);
     }
 
     public String text() {
-        return new String(CatalogJson.encode(new Stored(FORMAT, name, confirmed, catalogLost, catalog)), UTF_8) + "\n";
+        return new String(CatalogJson.encode(new Stored(FORMAT, name, confirmed || restarted, catalogLost, catalog)), UTF_8) + "\n";
     }
 
     public boolean joined() {
@@ -70,6 +72,9 @@ public record LocalShard(
     public @Nullable String refusal() {
         if (confirmed) {
             return null;
+        } else if (restarted) {
+            return "shard " + name + " has restarted, and serves nothing until it has reached a shard that is serving,"
+                    + " or all other shards";
         }
         return "shard " + name + " has a new or restored data directory, and serves nothing until it has reached "
                 + (holdsCatalog() ? "all other shards" : "the catalog on shard " + catalog.shard());
@@ -155,14 +160,18 @@ public record LocalShard(
     }
 
     LocalShard withCopies(Map<String, VirtualHostCopy> next) {
-        return next.equals(copies) ? this : new LocalShard(name, confirmed, catalogLost, next, catalog);
+        return next.equals(copies) ? this : new LocalShard(name, confirmed, restarted, catalogLost, next, catalog);
+    }
+
+    public LocalShard afterRestart() {
+        return new LocalShard(name, false, confirmed || restarted, catalogLost, copies, catalog);
     }
 
     public LocalShard withConfirmed(boolean next) {
-        return new LocalShard(name, next, catalogLost, copies, catalog);
+        return new LocalShard(name, next, false, catalogLost, copies, catalog);
     }
 
     LocalShard withCatalog(Catalog next, boolean lost) {
-        return new LocalShard(name, confirmed, lost, copies, next);
+        return new LocalShard(name, confirmed, restarted, lost, copies, next);
     }
 }

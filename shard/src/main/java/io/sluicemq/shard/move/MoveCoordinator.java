@@ -19,6 +19,7 @@ import io.sluicemq.shard.catalog.ShardStatus;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -185,6 +186,11 @@ public final class MoveCoordinator {
     }
 
     private void advanceTarget(MoveTarget side, Placement placement, @Nullable VirtualHostCopy copy) {
+        Map<String, ShardStatus> statuses = replica.statuses();
+        long generation = replica.state().catalog().revision().generation();
+        List<ShardStatus> uninformed = statuses.values().stream()
+                .filter(each -> each.stored().number() < side.move.epoch() || each.stored().generation() < generation)
+                .toList();
         if (isFrozenFor(copy, side.move)) {
             write(side.name, catalog -> MoveRules.commit(catalog, side.name, side.move), catalog -> {
                 if (catalog.placements().get(side.name) instanceof Placement now && now.epoch() == side.move.epoch()) {
@@ -196,6 +202,11 @@ public final class MoveCoordinator {
             cancel(side, failure);
         } else if (copy != null && copy.state() == State.ACTIVE) {
             cancel(side, new MoveFailure("shard " + self + " has an unused copy of it", false));
+        } else if (MoveRules.absentShard(replica.state().catalog(), statuses) instanceof String reason) {
+            cancel(side, new MoveFailure(reason, true));
+        } else if (!uninformed.isEmpty()) {
+            uninformed.stream().map(ShardStatus::failure).filter(Objects::nonNull).findFirst().ifPresent(
+                    reason -> cancel(side, new MoveFailure("a shard cannot store the catalog: " + reason, false)));
         } else if (reportsFrozen(placement.shard(), side)) {
             step(side.name, () -> copy == null ? side.copyTo(store) : store.delete(side.name));
         }

@@ -60,6 +60,9 @@ final class MoveRules {
             return "shard " + target + " has an unused copy of it, which 'sluicemq shard accept " + target
                     + "' deletes";
         }
+        if (absentShard(catalog, statuses) instanceof String refusal) {
+            return refusal;
+        }
         List<String> links =
                 new ArrayList<>(requireNonNull(statuses.get(placement.shard())).links().getOrDefault(name, List.of()));
         links.removeAll(status.links().getOrDefault(name, List.of()));
@@ -67,6 +70,13 @@ final class MoveRules {
                 ? null
                 : "the configuration of shard " + target + " lacks its bridges or federations "
                         + String.join(", ", links);
+    }
+
+    /** Any shard may later have to tell a restored source of the move. Returns why one could not, or null. */
+    static @Nullable String absentShard(Catalog catalog, Map<String, ShardStatus> statuses) {
+        return catalog.memberNames().stream().filter(shard -> !statuses.containsKey(shard)).findFirst()
+                .map(shard -> "shard " + shard + " is unavailable, and every shard must learn of a move")
+                .orElse(null);
     }
 
     /** Returns why the contents forbid a move, or null. */

@@ -88,8 +88,9 @@ final class PartitionDrain {
         if (!others.remove(requests.self())) {
             return copies.delete(partition.name).thenRun(catalog::onCopiesChanged).thenApply(_ -> List.of());
         }
-        // Only this partition's high-water marks can resolve what the others have sent to it.
-        CompletableFuture<List<String>> transfers = catalog.awaitApplied(others)
+        // Only this partition's high-water marks can resolve what the others have sent to it. Every shard must know of
+        // the drain, so that none confirms a restored snapshot that takes clients again.
+        CompletableFuture<List<String>> transfers = catalog.awaitApplied(catalog.state().catalog().memberNames())
                 .thenCompose(_ -> requests.sendAll(others, TRANSFERS, partition.name))
                 .thenApply(all -> all.stream().filter(each -> !each.isEmpty()).toList());
         return ifNone(transfers, () -> {

@@ -176,6 +176,74 @@ class CatalogReplicaTest {
         assertThat(at("b").state().missing()).containsExactly(HOST);
     }
 
+    private Backup snapshot(String name) {
+        return new Backup(at(name).state().text(), nodes.get(name).copies());
+    }
+
+    @Test
+    void shouldNotServeSnapshotsThatPrecedeAMoveWhileTheHolderIsUnreachable() {
+        Backup ofA = snapshot("a");
+        Backup ofB = snapshot("b");
+        moveToC();
+        Backup ofC = snapshot("c");
+        ALL.forEach(this::stop);
+
+        start("b", ofB);
+        start("a", ofA);
+        assertThat(holders()).isEmpty();
+        assertThatThrownBy(() -> await(at("a").update(catalog -> catalog.withUsers("ann"))))
+                .hasMessageContaining("has not reached all shards");
+
+        start("c", ofC);
+        assertThat(holders()).containsExactly("c");
+        assertThat(at("b").unavailable()).contains("sluicemq shard recover");
+    }
+
+    @Test
+    void shouldRestartWithOneServingShard() {
+        stop("c");
+        start("a", snapshot("a"));
+        await(at("a").update(catalog -> catalog.withUsers("ann")));
+        start("b", snapshot("b"));
+
+        assertThat(holders()).containsExactly("b");
+        assertThat(at("b").unavailable()).isNull();
+    }
+
+    @Test
+    void shouldDetectARestoredCatalogThatHasMadeChangesBeforeItReconnects() {
+        Backup ofA = snapshot("a");
+        nodes.get("c").diskFull = true;
+        await(at("a").update(catalog -> catalog.withUsers("lost")));
+        Backup ofB = snapshot("b");
+        stop("b");
+        start("a", ofA);
+        await(at("a").update(catalog -> catalog.withUsers("ann")));
+        await(at("a").update(catalog -> catalog.withUsers("bob")));
+
+        start("b", ofB);
+
+        assertThatThrownBy(() -> await(at("a").update(catalog -> catalog.withUsers("eve"))))
+                .hasMessageContaining("sluicemq shard recover");
+        await(operations("a").recover(false));
+        assertThat(at("b").unavailable()).isNull();
+    }
+
+    @Test
+    void shouldNotCancelAMoveWhoseCommitASnapshotMayLack() {
+        Placement before = at("a").placements().get(HOST);
+        await(at("a").update(catalog -> catalog.withPlacement(
+                HOST, before.withMove(new Placement.Move("c", catalog.nextEpoch(), false)))));
+        Backup ofC = snapshot("c");
+        stop("c");
+        start("a", snapshot("a"));
+
+        assertThatThrownBy(() -> await(at("b").update(catalog -> catalog.withPlacement(HOST, before))))
+                .hasMessageContaining("waits for its target [c]");
+        start("c", ofC);
+        await(at("b").update(catalog -> catalog.withPlacement(HOST, before)));
+    }
+
     private final class Node implements ShardNetwork, CatalogReplica.Host {
 
         final String name;
@@ -191,7 +259,7 @@ class CatalogReplicaTest {
             replica = new CatalogReplica(
                     backup.state.isEmpty()
                             ? LocalShard.initial(list())
-                            : LocalShard.parse(backup.state.getBytes(UTF_8)),
+                            : LocalShard.parse(backup.state.getBytes(UTF_8)).afterRestart(),
                     this, this, tasks::add, delayed::add, "start " + ++starts);
         }
 

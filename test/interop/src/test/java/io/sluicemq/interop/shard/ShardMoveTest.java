@@ -278,6 +278,9 @@ class ShardMoveTest {
         publish(channel, "q", PERSISTENT, "kept");
         publish(channel, "q", new AMQP.BasicProperties(), "x", "y");
         shards.stop("c");
+        assertThat(shard("move / c").err()).contains("shard c is unavailable");
+        assertThat(shard("move / b").err()).contains("every shard must learn of a move");
+        shards.start("c");
         String path = "/api/vhosts/%2F/move";
 
         JsonNode preview = ShardOperator.json(operator.send("POST", path, "{\"to\":\"b\",\"dry_run\":true}"));
@@ -287,7 +290,7 @@ class ShardMoveTest {
         assertThat(new ShardOperator(shards, "a", "tenant").send("POST", "/api/vhosts/other/move", "{\"to\":\"a\"}")
                 .statusCode()).isEqualTo(403);
         Map.of("move / b", "2 non-persistent messages", "drain a", "2 non-persistent messages",
-                "move / a", "already on shard a", "move / c", "shard c is unavailable", "move / d", "no shard 'd'",
+                "move / a", "already on shard a", "move / d", "no shard 'd'",
                 "move absent b", "no vhost 'absent'", "move / --cancel", "is not moving")
                 .forEach((arguments, reason) -> {
                     Result refused = shard(arguments);

@@ -210,20 +210,14 @@ class ShardRecoveryTest {
     }
 
     @Test
-    void shouldServeWithoutTheCatalogUnlessTheDirectoryIsACopy() throws Exception {
+    void shouldServeWithoutTheCatalogUnlessTheDirectoryIsABackup() throws Exception {
         startAndFill();
         shards.stop("a");
         shards.restart("b");
         assertThat(count("c", "b")).isEqualTo(50);
 
-        Path original = wipe("b");
+        restore("b", backUp("b"));
         assertThatThrownBy(() -> shards.admin("c").recoverCatalog(false)).hasMessageContaining("[b] are not connected");
-        try (Stream<Path> files = Files.walk(original)) {
-            for (Path file : files.toList()) {
-                Files.copy(file, shards.data("b").resolve(original.relativize(file)),
-                        StandardCopyOption.COPY_ATTRIBUTES);
-            }
-        }
         shards.start("b");
         awaitReadiness("b", 503, "catalog-unconfirmed");
 
@@ -265,5 +259,29 @@ class ShardRecoveryTest {
         Files.writeString(Files.createDirectory(shards.data("old")).resolve("shards.json"), "{}");
         assertThatThrownBy(() -> shards.launch("old", shards.config("b"))).hasMessageContaining("an earlier build");
         assertThat(shards.data("old").toFile().list()).containsExactly("shards.json");
+    }
+
+    @Test
+    void shouldNotServeASnapshotThatPrecedesAMove() throws Exception {
+        startAndFill();
+        Path snapshot = wipe("b"); // keeps its inodes and times
+        try (Stream<Path> files = Files.walk(snapshot)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, shards.data("b").resolve(snapshot.relativize(file)), StandardCopyOption.COPY_ATTRIBUTES);
+            }
+        }
+        shards.start("b");
+        assertThat(at("a").run(new ShardCommand(), "move", "b", "c", "--yes").exitCode()).isZero();
+        restore("b", snapshot);
+        shards.stop("a");
+        shards.stop("c");
+
+        shards.start("b");
+
+        assertThat(shards.admin("b").view().refusal("b")).contains("has restarted");
+        shards.start("a");
+        shards.start("c");
+        assertThat(shards.admin("b").view().refusal("b")).contains("is on shard c");
+        assertThat(count("b", "b")).isEqualTo(50);
     }
 }

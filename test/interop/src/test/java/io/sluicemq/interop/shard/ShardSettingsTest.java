@@ -102,7 +102,11 @@ class ShardSettingsTest {
 
         assertThat(shards.admin("a").view().placements().get("old").shard()).isEqualTo("c");
         users.grant("ann", "sales", ALL, "test");
+        users.put("bob", PASSWORD, "test");
+        users.grant("bob", "sales", ALL, "test");
+        assertThat(canConnect("c", "bob", "secret", "sales")).isTrue();
         shards.stop("c");
+        assertThatThrownBy(() -> users.remove("bob", "test")).hasMessageContainingAll("is committed", "shard c");
         assertThatThrownBy(() -> users.revoke("ann", "/", "test")).hasMessageContainingAll("is committed", "shard c");
         eventually(() -> assertThat(ann.isOpen()).isFalse());
         assertThat(http("a", "DELETE", "/api/vhosts/old")).as("committed, but c has not deleted it").isEqualTo(503);
@@ -118,7 +122,10 @@ class ShardSettingsTest {
         }
 
         shards.start("c"); // catches up from b
+        assertThat(shards.broker("c").users().find("bob")).isEmpty();
         shards.restart("c");
+        assertThatThrownBy(() -> shards.channel("c", "bob", "secret", "sales"))
+                .isInstanceOf(AuthenticationFailureException.class);
         assertThat(shards.catalog("c").state().copies()).isEmpty();
         shards.channel("c", "ann", "secret", "sales").queueDeclare("q", true, false, false, null);
 
@@ -194,6 +201,11 @@ class ShardSettingsTest {
         shards.admin("a").transferCatalog("b");
         shards.broker("b2").users().remove("ann", "test");
         assertThat(shards.broker("a").users().find("ann")).isEmpty();
+
+        shards.stop("a");
+        cluster("b2").transfer("b3");
+        eventually(() -> assertThat(shards.broker("b3").shardAdmin().map(each -> each.view().refusal("sales") == null))
+                .as("a failover needs no other shard").contains(true));
     }
 
     @Test
