@@ -19,6 +19,7 @@ import picocli.CommandLine.Spec;
             "",
             "The backup is a verified data directory with the users and every unconsumed",
             "message that was confirmed before the command started. To restore, serve a copy.",
+            "A shard with partitions is copied as it was when its backup set started.",
             "Exit codes: 0 complete, 1 failed, corrupt or stale, 2 unusable source or target.",
             "",
             "  sluicemq backup --data data backups/monday"
@@ -40,12 +41,16 @@ final class BackupCommand implements Callable<Integer> {
             description = "Copy a cluster member that is stopped, lags or has no leader, or a shard without its other partitions.")
     private boolean allowStale;
 
+    @Option(names = "--set", paramLabel = "NAME",
+            description = "For a shard with partitions: the backup set to join, or 'new'.")
+    private @Nullable String set;
+
     @Parameters(paramLabel = "TARGET", description = "New or empty directory.")
     private Path target;
 
     @Override
     public Integer call() {
         return DataDirectoryBackup.run(
-                data, target, usersFile, allowStale, spec.commandLine().getOut(), spec.commandLine().getErr());
+                data, target, usersFile, allowStale, set, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 }

@@ -220,8 +220,16 @@ final class ShardRuntime implements CatalogReplica.Host {
     public void store(LocalShard state) {
         synchronized (storeLock) {
             requireRunning();
+            if (state.confirmed()) {
+                backupPositions.forgetRestoredSet();
+            }
             runtime.settings().documents().put(LocalShard.FILE, state.text());
         }
+    }
+
+    @Override
+    public String backupSet() {
+        return backupPositions.restoredSet();
     }
 
     @Override

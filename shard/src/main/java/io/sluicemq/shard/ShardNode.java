@@ -162,7 +162,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
             all.add("shard " + own.name() + " cannot apply the catalog: " + failure);
         }
         if (own.refusal() instanceof String refusal) {
-            all.add(refusal);
+            all.add(catalog.restoreProblem() instanceof String problem ? problem : refusal);
             return all;
         }
         if (own.catalogLost() && catalog.unavailable() instanceof String lost) {

@@ -30,6 +30,9 @@ public final class BackupPositions implements PartitionBackup.Positions {
     /** Long enough to back up the shards in turn, and too short for one day's position to serve the next day's backup. */
     private static final Duration LIFETIME = Duration.ofHours(6);
 
+    /** The file that names the set of a backup. */
+    static final String SET_FILE = "backup-set.txt";
+
     private static final String DIRECTORY = "backup-sets";
     private static final String NEXT = "next";
 
@@ -40,12 +43,18 @@ public final class BackupPositions implements PartitionBackup.Positions {
     private final Path directory;
     private final Executor executor;
     private @Nullable Position pinned;
+    private volatile String restoredSet;
 
     /** @param executor runs the deletion of expired positions, unless the shard has stopped */
     public BackupPositions(Path data, Executor executor) {
         this.data = data;
         this.directory = data.resolve(DIRECTORY);
         this.executor = executor;
+        try {
+            restoredSet = Files.exists(data.resolve(SET_FILE)) ? Files.readString(data.resolve(SET_FILE)).strip() : "";
+        } catch (IOException e) {
+            throw failure(e);
+        }
         if (Files.exists(directory)) {
             scheduleExpiry();
         }
@@ -59,6 +68,29 @@ public final class BackupPositions implements PartitionBackup.Positions {
         }
         List<String> lines = Files.readAllLines(file);
         return new Position(lines.getFirst(), Long.parseLong(lines.getLast()), file.resolveSibling(lines.getFirst()));
+    }
+
+    /** Returns the time since the position of the next backup was fixed. */
+    static Duration age(Path data) throws IOException {
+        return Duration.between(
+                Files.getLastModifiedTime(data.resolve(DIRECTORY).resolve(NEXT)).toInstant(), Instant.now());
+    }
+
+    /** Returns the set from which the directory was restored, or an empty string. Does not block. */
+    public String restoredSet() {
+        return restoredSet;
+    }
+
+    /** Call before the shard serves, after which its directory no longer belongs to the set. */
+    public void forgetRestoredSet() {
+        try {
+            if (Files.deleteIfExists(data.resolve(SET_FILE))) {
+                DurableFiles.sync(data);
+            }
+            restoredSet = "";
+        } catch (IOException e) {
+            throw failure(e);
+        }
     }
 
     private static boolean isExpired(Path path) throws IOException {

@@ -62,6 +62,16 @@ public record Catalog(
                 .toList();
     }
 
+    /** Returns the shards that exchange messages, and must therefore be backed up and restored together. */
+    public List<String> backupShards() {
+        return placements.values().stream()
+                .filter(placement -> placement.shards().size() > 1)
+                .flatMap(placement -> placement.shards().stream())
+                .distinct()
+                .sorted()
+                .toList();
+    }
+
     /** Returns the eligible shard with the fewest virtual hosts that is not draining; of several, the first. */
     public Optional<String> leastLoaded(Predicate<String> eligible) {
         return members.stream().filter(each -> !each.draining()).map(ShardList.Shard::name).filter(eligible)

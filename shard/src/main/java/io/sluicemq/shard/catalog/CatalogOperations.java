@@ -64,6 +64,9 @@ public record CatalogOperations(CatalogReplica replica) {
                     .filter(each -> !each.equals(catalog.shard()) && !statuses.containsKey(each)).toList();
             require(force || absent.isEmpty(), "the shards " + absent + " are not connected and may have a newer"
                     + " catalog: start them, or add --force if they are lost");
+            if (replica.restoreProblem() instanceof String problem) {
+                require(force, problem);
+            }
             // The new epochs must exceed those that the lost revisions have assigned.
             long highest = statuses.values().stream().flatMap(each -> each.copies().values().stream())
                     .mapToLong(copy -> Math.max(copy.epoch(), copy.move()))

@@ -66,6 +66,11 @@ public final class CatalogReplica implements PlacementView {
             return Map.of();
         }
 
+        /** See {@link ShardStatus#backupSet}. */
+        default String backupSet() {
+            return "";
+        }
+
         /** Adds the configured settings, users and virtual hosts to the first revision. */
         Catalog initialize(Catalog empty);
     }
@@ -187,6 +192,28 @@ public final class CatalogReplica implements PlacementView {
         return status.confirmed() && own.joined()
                 ? null
                 : "the catalog on shard " + shard + " is starting, and has not reached all shards yet";
+    }
+
+    /** Returns why the backup set of this restored shard keeps it from serving, or null. */
+    public @Nullable String restoreProblem() {
+        return restoreProblem(statuses);
+    }
+
+    private @Nullable String restoreProblem(Map<String, ShardStatus> all) {
+        if (state.confirmed() || !(all.get(state.name()) instanceof ShardStatus own) || own.backupSet().isEmpty()) {
+            return null;
+        }
+        String subject = "shard " + state.name() + " is restored from backup set " + own.backupSet() + ", but shard ";
+        String advice = ": restore one set on all shards, or accept lost and repeated messages by deleting"
+                + " backup-set.txt and restarting";
+        for (String shard : state.catalog().backupShards()) {
+            if (!(all.get(shard) instanceof ShardStatus other)) {
+                return subject + shard + " is not connected" + advice;
+            } else if (!other.backupSet().isEmpty() && !other.backupSet().equals(own.backupSet())) {
+                return subject + shard + " from " + other.backupSet() + advice;
+            }
+        }
+        return null;
     }
 
     private String disconnection(String shard) {
@@ -371,7 +398,7 @@ public final class CatalogReplica implements PlacementView {
                 applied instanceof LocalShard inEffect && inEffect.confirmed()
                         ? inEffect.catalog().revision()
                         : CatalogRevision.NONE,
-                state.confirmed(), state.catalogLost(), state.copies(), host.links(), failure));
+                state.confirmed(), state.catalogLost(), state.copies(), host.links(), host.backupSet(), failure));
         return Collections.unmodifiableMap(all);
     }
 
@@ -393,6 +420,9 @@ public final class CatalogReplica implements PlacementView {
             return;
         }
         Map<String, ShardStatus> all = collectStatuses();
+        if (restoreProblem(all) != null) {
+            return;
+        }
         boolean metAll = all.keySet().containsAll(state.catalog().memberNames());
         if (state.joined()) {
             if (metAll || (state.restarted() && all.values().stream().anyMatch(ShardStatus::confirmed))

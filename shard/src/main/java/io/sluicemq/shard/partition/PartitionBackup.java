@@ -90,21 +90,11 @@ public final class PartitionBackup {
         });
     }
 
-    /** Returns the shards that must be backed up and restored together. */
-    public static List<String> shardsOf(Catalog source) {
-        return source.placements().values().stream()
-                .filter(placement -> placement.shards().size() > 1)
-                .flatMap(placement -> placement.shards().stream())
-                .distinct()
-                .sorted()
-                .toList();
-    }
-
-    /** Completes when this shard, which must be one of {@link #shardsOf}, has a position for its next backup. */
+    /** Completes when this shard, which must be one of {@link Catalog#backupShards}, has a position for its next backup. */
     public CompletableFuture<?> prepare() {
         return requests.submit(() -> positions.isPending()
                 ? completedFuture("")
-                : requests.send(shardsOf(catalog.state().catalog()).getFirst(), PREPARE, ""));
+                : requests.send(catalog.state().catalog().backupShards().getFirst(), PREPARE, ""));
     }
 
     /** Backups that start at the same time share the set of the first. */
@@ -117,7 +107,7 @@ public final class PartitionBackup {
     }
 
     private CompletableFuture<String> createSet() {
-        List<String> shards = shardsOf(catalog.state().catalog());
+        List<String> shards = catalog.state().catalog().backupShards();
         String set = positions.newSetName();
         CompletableFuture<?> pinned =
                 requests.sendAll(shards, PAUSE, set).thenCompose(_ -> requests.sendAll(shards, PIN, set));

@@ -14,6 +14,8 @@ import java.io.StringWriter;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -198,8 +200,12 @@ class PartitionedHostTest {
     }
 
     private int backUp(String shard, String name) {
+        return backUp(shard, name, null);
+    }
+
+    private int backUp(String shard, String name, String set) {
         PrintWriter writer = new PrintWriter(output, true);
-        return DataDirectoryBackup.run(shards.data(shard), directory.resolve(name + shard), null, false, writer,
+        return DataDirectoryBackup.run(shards.data(shard), directory.resolve(name + shard), null, false, set, writer,
                 writer);
     }
 
@@ -270,5 +276,35 @@ class PartitionedHostTest {
         restoreAll("backup-");
 
         assertThat(consumeAll()).containsExactlyInAnyOrderElementsOf(bodies("c", 300));
+    }
+
+    @Test
+    void shouldRefuseAnOldPositionUnlessItIsNamedAndAMixtureOfSets() throws Exception {
+        assertThat(backUp("a", "backup-")).as("%s", output).isZero();
+        String set = Files.readString(directory.resolve("backup-a/backup-set.txt")).strip();
+        Files.setLastModifiedTime(
+                shards.data("b").resolve("backup-sets/next"), FileTime.from(Instant.now().minusSeconds(3600)));
+
+        assertThat(backUp("b", "backup-")).isOne();
+        assertThat(output.toString()).contains("lacks the later messages", "add --set " + set);
+        assertThat(backUp("b", "backup-", set)).as("%s", output).isZero();
+        assertThat(backUp("b", "again-", set)).isOne();
+        operator("c").fill("jobs", 1);
+        assertThat(backUp("c", "backup-", "new")).as("%s", output).isZero();
+
+        shards.members.forEach(shards::stop);
+        for (String shard : shards.members) {
+            Files.move(shards.data(shard), directory.resolve("replaced-" + shard));
+            Files.move(directory.resolve("backup-" + shard), shards.data(shard));
+            shards.launch(shard, shards.config(shard));
+        }
+        for (String shard : shards.members) {
+            eventually(() -> assertThat(shards.admin(shard).problems().toString()).containsPattern("but shard . from"));
+            assertThat(shards.catalog(shard).state().served()).isEmpty();
+        }
+        Files.delete(shards.data("c").resolve("backup-set.txt"));
+        shards.restart("c");
+        assertThat(consumeAll()).containsExactly("c0");
+        assertThat(shards.data("a").resolve("backup-set.txt")).doesNotExist();
     }
 }
