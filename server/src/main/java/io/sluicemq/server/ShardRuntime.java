@@ -10,6 +10,9 @@ import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.settings.AddressPolicy;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.vhost.PartitionRules;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ShardsConfig;
@@ -97,7 +100,7 @@ final class ShardRuntime implements CatalogReplica.Host {
                 new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state()),
                         network()),
                 network(), runtime.users().authenticator(), () -> config);
-        node.enableMoves(virtualHosts, partitions::drainObstacles);
+        node.enableMoves(virtualHosts, partitions);
         node.warnIfDifferent(config.list());
         node.start();
     }
@@ -189,7 +192,26 @@ final class ShardRuntime implements CatalogReplica.Host {
                         LOG, "Declaration not applied: {}", each.problem(rejection)));
             }
         }
+        for (String name : settings.virtualHosts()) {
+            if (isPartitioned(next, name)) {
+                refuseDeletions(settings.addressSettings(), PartitionedHosts.declared(next, name));
+            }
+        }
         return next;
+    }
+
+    /** No partition can decide alone that a queue is unused or too slow. */
+    private static void refuseDeletions(AddressSettings settings, TopologyDeclarations declared) {
+        for (AddressPolicy policy : settings.policiesOf(declared.virtualHost()).policies()) {
+            if (policy.arguments().containsKey("x-expires")) {
+                throw new IllegalArgumentException(policy.source()
+                        + ": a partitioned vhost does not support expires; use message-ttl, or an ordinary vhost");
+            }
+        }
+        List<Rejection> rejections = PartitionRules.checkDeletions(settings, declared);
+        if (!rejections.isEmpty()) {
+            throw new IllegalArgumentException(rejections.getFirst().error().toString());
+        }
     }
 
     private static boolean isPartitioned(Catalog catalog, String virtualHost) {

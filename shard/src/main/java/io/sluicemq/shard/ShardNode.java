@@ -22,6 +22,7 @@ import io.sluicemq.shard.catalog.ShardStatus;
 import io.sluicemq.shard.control.ShardMesh;
 import io.sluicemq.shard.move.MoveCoordinator;
 import io.sluicemq.shard.move.MoveOperations;
+import io.sluicemq.shard.partition.PartitionedHosts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +59,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     private final ShardMesh network;
     private final CatalogReplica catalog;
     private volatile @Nullable MoveAdmin moves;
+    private volatile @Nullable PartitionedHosts partitions;
     /** Used only on the executor, as is the next field. */
     private List<String> loggedProblems = List.of();
     private ShardList list;
@@ -78,14 +80,11 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
                 Thread.ofPlatform().daemon().name(name).factory(), new ThreadPoolExecutor.DiscardPolicy());
     }
 
-    /**
-     * Takes part in moves and drains. Call before {@link #start}.
-     *
-     * @param partitions describes what the partitions of a draining shard still hold
-     */
-    public void enableMoves(VirtualHostStore store, Function<String, CompletableFuture<List<String>>> partitions) {
+    /** Takes part in moves and drains. Call before {@link #start}. */
+    public void enableMoves(VirtualHostStore store, PartitionedHosts hosts) {
+        partitions = hosts;
         Executor delayed = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
-        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed), partitions);
+        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed), hosts::drainObstacles);
     }
 
     @Override
@@ -170,14 +169,21 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
         }
         own.missing().forEach(name -> all.add(requireNonNull(own.refusal(name))));
         own.stale().forEach(name -> all.add("shard " + own.name() + " keeps an unused copy of vhost '" + name + "': "
-                + (own.catalog().placements().containsKey(name)
-                        ? "'sluicemq shard accept " + own.name() + "' deletes it"
-                        : "'sluicemq shard recover' adds it to the catalog")));
+                + remedyForUnused(own, name)));
         addMissingLinks(own, all);
         return all.size() <= MAX_LISTED
                 ? all
                 : Stream.concat(all.stream().limit(MAX_LISTED), Stream.of((all.size() - MAX_LISTED) + " more"))
                         .toList();
+    }
+
+    private static String remedyForUnused(LocalShard own, String name) {
+        if (!(own.catalog().placements().get(name) instanceof Placement placement)) {
+            return "'sluicemq shard recover' adds it to the catalog";
+        }
+        return placement.partitioned() && placement.refersTo(requireNonNull(own.copies().get(name)))
+                ? "add a partition on this shard to deliver its messages"
+                : "'sluicemq shard accept " + own.name() + "' deletes it";
     }
 
     private void addMissingLinks(LocalShard own, List<String> problems) {
@@ -271,8 +277,10 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
 
     @Override
     public void recoverCatalog(boolean force) {
-        await(new CatalogOperations(catalog).recover(force));
+        PartitionedHosts hosts = requireNonNull(partitions);
+        await(new CatalogOperations(catalog).recover(force, await(hosts.recoverDeclarations())));
         awaitApplied(this::isConnected);
+        await(hosts.completeAll());
     }
 
     /** Applies the list of a reloaded file, and adds the outcome to {@code applied}. */

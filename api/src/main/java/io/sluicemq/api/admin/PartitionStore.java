@@ -43,6 +43,9 @@ public interface PartitionStore {
     /** Returns the declarations that are invalid or that a partition refuses. The virtual host need not exist. */
     List<Rejection> check(TopologyDeclarations declarations);
 
+    /** Returns the durable resources of this partition that every other one must have too. */
+    TopologyDeclarations resources(String virtualHost);
+
     /** Deletes and then creates resources on this partition alone, durably. Completes with the failures. */
     CompletableFuture<List<Rejection>> apply(TopologyDeclarations added, TopologyDeclarations removed);
 

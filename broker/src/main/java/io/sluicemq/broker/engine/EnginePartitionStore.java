@@ -13,13 +13,16 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges;
+import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.DeclarationPlan;
+import io.sluicemq.broker.vhost.PartitionRules;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +52,27 @@ record EnginePartitionStore(
 
     @Override
     public List<Rejection> check(TopologyDeclarations declarations) {
-        return plan(declarations, hosts.get(declarations.virtualHost())).rejections();
+        List<Rejection> all = new ArrayList<>(plan(declarations, hosts.get(declarations.virtualHost())).rejections());
+        all.addAll(PartitionRules.checkDeletions(engine.settings().addressSettings(), declarations));
+        return all;
+    }
+
+    @Override
+    public TopologyDeclarations resources(String virtualHost) {
+        if (!(hosts.get(virtualHost) instanceof VirtualHost host)) {
+            throw new IllegalStateException("this shard has no vhost '" + virtualHost + "'");
+        }
+        RoutingTable<QueueProxy> table = host.table();
+        Predicate<QueueProxy> shared = queue -> queue.isShared() && queue.spec().durable();
+        var exchanges = table.exchanges().stream().filter(each -> each.spec().toDeclaration().durable()).toList();
+        return new TopologyDeclarations(virtualHost,
+                table.addresses().stream().filter(each -> each.isDeclared()).map(each -> each.toSpec()).toList(),
+                exchanges.stream().map(each -> each.spec().toDeclaration()).toList(),
+                table.queues().stream().filter(shared).map(QueueProxy::spec).toList(),
+                exchanges.stream().flatMap(each -> each.bindings().stream()).map(each -> each.toSpec())
+                        .filter(binding -> binding.toExchange()
+                                || table.queue(binding.destination()) instanceof QueueProxy queue && shared.test(queue))
+                        .toList());
     }
 
     private DeclarationPlan plan(TopologyDeclarations declarations, @Nullable VirtualHost host) {

@@ -5,8 +5,11 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.PartitionStore;
+import io.sluicemq.api.admin.TopologyDeclarations;
+import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -14,9 +17,14 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -208,6 +216,33 @@ public final class PartitionRules {
         return exchange.durable() && !exchange.autoDelete()
                 ? null
                 : refuse(Kind.EXCHANGE, exchange.name(), virtualHost, "non-durable or auto-delete exchanges", ORDINARY);
+    }
+
+    /** Rejects the subscriptions that a slow-consumer policy would delete, and their bindings to topics. */
+    public static List<Rejection> checkDeletions(AddressSettings settings, TopologyDeclarations declared) {
+        Set<String> topicExchanges = new HashSet<>(Set.of("amq.topic"));
+        declared.exchanges().stream().filter(each -> each.type().equals("topic"))
+                .forEach(each -> topicExchanges.add(each.name()));
+        Map<String, List<BindingSpec>> byQueue = declared.bindings().stream()
+                .filter(each -> !each.toExchange() && topicExchanges.contains(each.source()))
+                .collect(Collectors.groupingBy(BindingSpec::destination));
+        List<Rejection> rejections = new ArrayList<>();
+        for (QueueSpec queue : declared.queues()) {
+            List<BindingSpec> bindings = byQueue.getOrDefault(queue.name(), List.of());
+            List<String> topics = new ArrayList<>(bindings.stream().map(BindingSpec::routingKey).toList());
+            if (queue.routingType() == RoutingType.MULTICAST) {
+                topics.add(queue.address());
+            }
+            SlowConsumerSettings byName = settings.ruleOf(queue).slowConsumer();
+            SlowConsumerSettings rule = byName != null ? byName : settings.topics().of(topics);
+            if (!topics.isEmpty() && rule != null && rule.deletesDurable()) {
+                BrokerError error = refuse(Kind.QUEUE, queue.name(), declared.virtualHost(),
+                        "the slow-consumer setting delete-persistent", "remove it, or " + ORDINARY);
+                rejections.add(new Rejection(queue, error));
+                bindings.forEach(each -> rejections.add(new Rejection(each, error)));
+            }
+        }
+        return rejections;
     }
 
     /** Creates a dead-letter queue that another partition has created for its first dead letter. Home loop only. */

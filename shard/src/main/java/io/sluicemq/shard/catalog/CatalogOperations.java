@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /** The changes of the catalog that an operator requests; {@code ShardAdmin} has their contracts. Thread-safe. */
@@ -52,7 +53,8 @@ public record CatalogOperations(CatalogReplica replica) {
         });
     }
 
-    public CompletableFuture<Catalog> recover(boolean force) {
+    /** @param declarations completes the placements of the partitioned virtual hosts */
+    public CompletableFuture<Catalog> recover(boolean force, UnaryOperator<Catalog> declarations) {
         return replica.startGeneration(catalog -> {
             LocalShard own = replica.state();
             Map<String, ShardStatus> statuses = replica.statuses();
@@ -76,7 +78,7 @@ public record CatalogOperations(CatalogReplica replica) {
                     .toList()) {
                 next = rebuild(next, name);
             }
-            return next;
+            return declarations.apply(next);
         });
     }
 

@@ -11,6 +11,8 @@ import io.sluicemq.shard.catalog.Catalog;
 import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
@@ -37,6 +39,9 @@ final class LocalPartition {
     /** Whether the partition was still being created. Until then, the active declarations can grow without it. */
     private boolean pending;
 
+    /** A recovery of the catalog can add declarations that clients already use on other partitions. */
+    private long generation;
+
     LocalPartition(String name, long epoch, CatalogReplica catalog, PartitionStore store,
             PartitionStore.DeclarationWriter writer, Executor executor) {
         this.name = name;
@@ -59,11 +64,16 @@ final class LocalPartition {
     /** A new, emptied or restored partition first creates the active declarations. */
     CompletableFuture<?> update() {
         boolean wasPending = pending;
+        long previous = generation;
+        generation = catalog.state().catalog().revision().generation();
         pending = placementIn(catalog.state().catalog()).pending().contains(catalog.state().name());
-        if (refusal == null && !pending && !wasPending || !catalog.state().confirmed()) {
+        if (refusal == null && !pending && !wasPending && generation == previous || !catalog.state().confirmed()) {
             return configure();
         }
-        return change(declared -> store.apply(declared.active(), TopologyDeclarations.of(name, List.of()))
+        // The pending ones route messages on the other partitions. Their rejections are reported by applyChanges.
+        TopologyDeclarations none = TopologyDeclarations.of(name, List.of());
+        return change(declared -> store.apply(declared.active(), none)
+                .thenComposeAsync(failures -> store.apply(declared.added(), none).thenApply(_ -> failures), executor)
                 .thenComposeAsync(failures -> {
                     refusal = failures.isEmpty()
                             ? null
@@ -72,13 +82,14 @@ final class LocalPartition {
                 }, executor));
     }
 
-    /** Completes with the version of the declarations that the partition has durably applied. */
-    CompletableFuture<Long> applyChanges() {
+    /** Completes when the partition has durably applied the pending changes that it does not reject. */
+    CompletableFuture<PartitionDeclarations.Outcome> applyChanges() {
         return change(declared -> store.apply(declared.added(), declared.removed()).thenApply(failures -> {
-            if (!failures.isEmpty()) {
-                throw new ShardRequestException(describe(failures));
-            }
-            return declared.version();
+            List<Object> changes = declared.pending();
+            Map<Integer, String> rejections = new TreeMap<>();
+            failures.forEach(each -> rejections.put(
+                    changes.indexOf(each.spec()), "shard " + catalog.state().name() + " (" + each.error() + ")"));
+            return new PartitionDeclarations.Outcome(declared.version(), rejections);
         }));
     }
 

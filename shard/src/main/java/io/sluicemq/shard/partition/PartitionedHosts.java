@@ -10,8 +10,11 @@ import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.shard.catalog.Catalog;
+import io.sluicemq.shard.catalog.CatalogJson;
 import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.shard.catalog.ShardStatus;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -37,6 +40,7 @@ public final class PartitionedHosts {
     private static final Logger LOG = LoggerFactory.getLogger(PartitionedHosts.class);
 
     private static final String APPLY = "partition-apply";
+    private static final String RESOURCES = "partition-resources";
     private static final String OBSTACLES = "partition-obstacles";
 
     private final CatalogReplica catalog;
@@ -64,7 +68,8 @@ public final class PartitionedHosts {
         this.executor = executor;
         this.requests = new PartitionRequests(network, executor);
         this.drain = new PartitionDrain(catalog, store, copies, requests, executor, delayed);
-        requests.serve(APPLY, (_, name) -> served(name).applyChanges().thenApply(String::valueOf));
+        requests.serve(APPLY, (_, name) -> served(name).applyChanges().thenApply(outcome -> new String(CatalogJson.encode(outcome), StandardCharsets.UTF_8)));
+        requests.serve(RESOURCES, (_, name) -> completedFuture(PartitionDeclarations.encode(store.resources(name))));
         requests.serve(OBSTACLES, (_, _) -> completedFuture(drain.obstacles().collect(Collectors.joining("\n"))));
         catalog.addListener(() -> executor.execute(() -> catalog.placements().keySet().forEach(this::resume)));
     }
@@ -127,7 +132,7 @@ public final class PartitionedHosts {
                         .toList());
             }
             PartitionDeclarations next = declared.with(List.copyOf(valid));
-            return unserved ? next.completed() : next;
+            return unserved ? next.completed(List.of()) : next;
         });
     }
 
@@ -140,7 +145,60 @@ public final class PartitionedHosts {
             return withDeclarations(edit(latest, name, declared -> declared.without(removed.specs())), added,
                     rejections);
         }).thenComposeAsync(committed -> complete(name, declarationsOf(committed, name).version()), executor)
-                .thenApply(_ -> rejections);
+                .thenApply(_ -> {
+                    PartitionDeclarations now = declarationsOf(catalog.state().catalog(), name);
+                    List<Object> changed = new ArrayList<>(added.specs());
+                    rejections.forEach(each -> changed.remove(each.spec()));
+                    changed.addAll(removed.specs());
+                    if (!now.failure().isEmpty() && now.isPending(changed)) {
+                        throw new ShardRequestException("the change is committed, but was rejected by " + now.failure()
+                                + "; remove the cause and repeat the change, or delete the resource");
+                    }
+                    return rejections;
+                });
+    }
+
+    /**
+     * Reads the resources of all connected partitions. The result adds them to a recovered catalog, whose lost revisions
+     * may have declared them; a new or restored partition would otherwise discard their messages.
+     */
+    public CompletableFuture<UnaryOperator<Catalog>> recoverDeclarations() {
+        Map<String, ShardStatus> statuses = catalog.statuses();
+        List<CompletableFuture<Map.Entry<String, TopologyDeclarations>>> reads = new ArrayList<>();
+        statuses.forEach((shard, status) -> status.copies().forEach((name, copy) -> {
+            if (catalog.placements().get(name) instanceof Placement placement && placement.partitioned()
+                    && placement.refersTo(copy)
+                    || statuses.values().stream().filter(each -> copy.equals(each.copies().get(name))).count() > 1) {
+                reads.add(requests.send(shard, RESOURCES, name)
+                        .thenApply(text -> Map.entry(shard, PartitionDeclarations.decode(text))));
+            }
+        }));
+        return PartitionRequests.all(reads).thenApply(found -> recovered -> {
+            Catalog next = recovered;
+            for (Map.Entry<String, TopologyDeclarations> each : found) {
+                String name = each.getValue().virtualHost();
+                if (next.placements().get(name) instanceof Placement placement && placement.partitioned()
+                        && placement.shards().contains(each.getKey())) {
+                    next = edit(next, name, declared -> declared.with(declared.unknown(each.getValue().specs())));
+                }
+            }
+            return next;
+        });
+    }
+
+    /** Completes the pending declarations of each virtual host whose partitions are all available. */
+    public CompletableFuture<?> completeAll() {
+        return requests.submit(() -> PartitionRequests.all(catalog.placements().entrySet().stream()
+                .filter(each -> each.getValue().partitioned() && each.getValue().shards().stream()
+                        .allMatch(shard -> catalog.statuses().get(shard) instanceof ShardStatus status
+                                && status.holds(each.getKey(), each.getValue())))
+                .map(each -> complete(each.getKey(), PartitionDeclarations.of(each.getKey(), each.getValue()).version()))
+                .toList()));
+    }
+
+    /** Returns the visible and the pending declarations of a partitioned virtual host. */
+    public static TopologyDeclarations declared(Catalog source, String name) {
+        return declarationsOf(source, name).wanted(List.of());
     }
 
     /** Completes when a version of the declarations is visible on every partition. */
@@ -157,12 +215,14 @@ public final class PartitionedHosts {
                             "the change is committed, but is not in effect yet on "
                                     + PartitionRequests.reasonOf(error));
                 }))
+                .thenApply(responses -> responses.stream().map(each -> CatalogJson.decode(
+                        each.getBytes(StandardCharsets.UTF_8), PartitionDeclarations.Outcome.class)).toList())
                 .thenCompose(applied -> catalog.update(latest -> edit(latest, name, now -> {
                     Placement current = placementOf(latest, name);
                     boolean everywhere = current.epoch() == placement.epoch()
                             && placement.shards().containsAll(current.shards())
-                            && applied.stream().allMatch(String.valueOf(now.version())::equals);
-                    return everywhere ? now.completed() : now;
+                            && applied.stream().allMatch(each -> each.version() == now.version());
+                    return everywhere && now.activeVersion() < now.version() ? now.completed(applied) : now;
                 })))
                 .thenComposeAsync(_ -> complete(name, Math.min(version, declared.version())), executor);
     }

@@ -139,7 +139,7 @@ class CatalogReplicaTest {
         moveToC();
 
         start("b", before);
-        await(operations("a").recover(false));
+        await(operations("a").recover(false, catalog -> catalog));
         assertThat(at("b").state().stale()).containsExactly(HOST);
 
         await(operations("a").accept("b"));
@@ -159,7 +159,7 @@ class CatalogReplicaTest {
         assertThatThrownBy(() -> await(operations("a").accept("c"))).hasMessageContaining("shard b has a copy");
         assertThat(holders()).isEmpty();
 
-        await(operations("a").recover(false));
+        await(operations("a").recover(false, catalog -> catalog));
         assertThat(holders()).containsExactly("b");
     }
 
@@ -225,7 +225,7 @@ class CatalogReplicaTest {
 
         assertThatThrownBy(() -> await(at("a").update(catalog -> catalog.withUsers("eve"))))
                 .hasMessageContaining("sluicemq shard recover");
-        await(operations("a").recover(false));
+        await(operations("a").recover(false, catalog -> catalog));
         assertThat(at("b").unavailable()).isNull();
     }
 

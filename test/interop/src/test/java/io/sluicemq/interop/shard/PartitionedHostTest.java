@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.data.DataDirectoryBackup;
+import io.sluicemq.shard.catalog.LocalShard;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.http.HttpResponse;
@@ -16,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -306,5 +308,74 @@ class PartitionedHostTest {
         shards.restart("c");
         assertThat(consumeAll()).containsExactly("c0");
         assertThat(shards.data("a").resolve("backup-set.txt")).doesNotExist();
+    }
+
+    @Test
+    void shouldRecoverTheDeclarationsOfLostRevisionsFromThePartitions() throws Exception {
+        Map<String, byte[]> older = new HashMap<>();
+        for (String shard : shards.members) {
+            older.put(shard, Files.readAllBytes(shards.data(shard).resolve(LocalShard.FILE)));
+        }
+        request("a", "PUT", "vhosts/new", "{'partitioned': true, 'shards': ['a', 'b']}", 201);
+        for (String host : List.of("new", "%2F")) {
+            request("a", "PUT", "queues/" + host + "/q",
+                    "{'durable': true, 'arguments': {'x-max-length': 9, 'x-overflow': 'reject-publish'}}", 201);
+            request("a", "PUT", "exchanges/" + host + "/e", "{'type': 'fanout', 'durable': true}", 201);
+            request("a", "POST", "bindings/" + host + "/e/e/q/q", "{}", 201);
+        }
+        shards.members.forEach(shards::stop);
+        for (String shard : shards.members) {
+            Files.write(shards.data(shard).resolve(LocalShard.FILE), older.get(shard));
+        }
+        Files.move(shards.data("c"), directory.resolve("lost"));
+        shards.startAll();
+
+        shards.admin("a").recoverCatalog(false);
+        shards.admin("a").accept("c");
+        request("a", "PUT", "vhosts/new", "{'partitioned': true, 'shards': ['a', 'b', 'c']}", 204);
+
+        for (String host : List.of("new", "/")) {
+            publish(shards.channel("c", "guest", "guest", host), "e", "", "kept");
+            eventually(() -> assertThatCode(() -> shards.channel("c", "guest", "guest", host).queueDeclarePassive("q"))
+                    .doesNotThrowAnyException());
+            assertThat(shards.channel("c", "guest", "guest", host).messageCount("q")).isOne();
+        }
+        shards.channel("c").queueDeclarePassive("readers");
+    }
+
+    @Test
+    void shouldApplyLaterDeclarationsAfterOnePartitionHasRejectedOne() throws Exception {
+        Channel c = shards.channel("c");
+        String temporary = c.queueDeclare().getQueue();
+        request("a", "PUT", "vhost-limits/%2F/max-queues", "{'value': 4}", 204);
+
+        assertThat(request("b", "PUT", "queues/%2F/late", "{'durable': true}", 503)).contains("rejected by shard c");
+        request("b", "POST", "bindings/%2F/e/amq.fanout/q/late", "{}", 503);
+        request("b", "PUT", "exchanges/%2F/later", "{'type': 'fanout', 'durable': true}", 201);
+
+        c.exchangeDeclarePassive("later");
+        assertThatThrownBy(() -> shards.channel("a").queueDeclarePassive("late"))
+                .hasStackTraceContaining("not on every partition");
+        c.queueDelete(temporary);
+        request("c", "PUT", "queues/%2F/late", "{'durable': true}", 201);
+        publish(c, "amq.fanout", "", "bound");
+        assertThat(c.messageCount("late")).isOne();
+    }
+
+    @Test
+    void shouldRefuseSettingsThatWouldDeleteAPartitionedQueue() throws Exception {
+        String policy = "{'pattern': '.*', 'apply-to': 'queues', 'definition': {'expires': 1000}}";
+        assertThat(request("b", "PUT", "policies/%2F/p", policy, 400)).contains("does not support expires");
+        request("b", "PUT", "operator-policies/%2F/p", policy, 400);
+        request("b", "PUT", "policies/other/p", policy, 201);
+
+        String config = shards.config("a") + """
+                address-settings: [{match: NAME, slow-consumer: {policy: delete, message-count: 1, delete-persistent: true}}]
+                """;
+        assertThatThrownBy(() -> shards.reload("a", config.replace("NAME", "news")))
+                .hasMessageContainingAll("readers", "delete-persistent");
+        shards.reload("a", config.replace("NAME", "jobs"));
+        assertThat(request("b", "POST", "bindings/%2F/e/amq.topic/q/jobs", "{'routing_key': 'k'}", 400))
+                .contains("delete-persistent");
     }
 }

@@ -26,6 +26,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -38,6 +39,7 @@ import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.awaitility.Awaitility;
 import org.eclipse.paho.client.mqttv3.MqttClient;
 import org.eclipse.paho.client.mqttv3.MqttConnectOptions;
 import org.eclipse.paho.client.mqttv3.MqttException;
@@ -411,20 +413,29 @@ class PartitionedQueueTest {
         publish(shards.channel("a"), "polled", new byte[1], 21);
         eventually(() -> assertThat(b.basicGet("polled", true)).isNotNull());
 
-        for (int i = 0; i < 10; i++) {
-            assertThat(b.basicGet("polled", true)).isNotNull();
-        }
+        pollTen(() -> b.basicGet("polled", true));
         try (Connection connection = new JmsConnectionFactory(shards.url("b") + "?jms.prefetchPolicy.all=0")
                 .createConnection("guest", "guest")) {
             connection.start();
             Session session = connection.createSession(Session.AUTO_ACKNOWLEDGE);
             MessageConsumer consumer = session.createConsumer(session.createQueue("polled"));
-            for (int i = 0; i < 10; i++) {
-                assertThat(consumer.receiveNoWait()).isNotNull();
-            }
+            pollTen(consumer::receiveNoWait);
             assertThat(consumer.receiveNoWait()).isNull();
         }
         assertThat(b.basicGet("polled", true)).isNull();
+    }
+
+    /** On a slow machine a poll may end empty, but only after the whole wait. */
+    private static void pollTen(Callable<?> poll) {
+        AtomicInteger received = new AtomicInteger();
+        Awaitility.await().pollInSameThread().pollInterval(Duration.ofMillis(1)).atMost(Duration.ofSeconds(60)).until(() -> {
+            long start = System.nanoTime();
+            if (poll.call() != null) {
+                return received.incrementAndGet() == 10;
+            }
+            assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(500));
+            return false;
+        });
     }
 
     @Test
