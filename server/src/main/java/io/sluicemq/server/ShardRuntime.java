@@ -33,9 +33,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,6 +55,8 @@ final class ShardRuntime implements CatalogReplica.Host {
     private static final long DRAIN_INSPECTION_MILLIS = 500;
     private static final long MAX_BACKUP_PAUSE_SECONDS = 15;
     private static final String RELOAD_SERVICE = "reload";
+    private static final String OUTCOME_SERVICE = "reload-outcome";
+    private static final String SIZE_LIMITS_SERVICE = "enable-size-limits";
 
     private final BrokerRuntime runtime;
     private final EngineRuntime engine;
@@ -93,6 +97,11 @@ final class ShardRuntime implements CatalogReplica.Host {
         runtime.shardTunnel().register(network());
         network().serve(RELOAD_SERVICE, (_, body) -> CompletableFuture.supplyAsync(
                 () -> ApiJson.bytes(runtime.settings().reconfigure(ApiJson.read(body))), ShardRuntime::startThread));
+        network().serve(OUTCOME_SERVICE, (_, _) -> CompletableFuture.supplyAsync(
+                () -> ApiJson.bytes(runtime.settings().reapply()), ShardRuntime::startThread));
+        network().serve(SIZE_LIMITS_SERVICE,
+                (_, body) -> engine.engine().enableSizeLimits(ApiJson.read(body).path("vhost").asString())
+                        .thenApply(enabled -> ApiJson.bytes(ApiJson.object().put("enabled", enabled))));
         connectPartitions();
         catalog().addListener(this::connectPartitions);
         // Clients follow the applied state, so they find the declarations of a new virtual host.
@@ -168,8 +177,38 @@ final class ShardRuntime implements CatalogReplica.Host {
     /** Sends a request of {@link SharedSettings#reconfigure(ObjectNode)} to the catalog shard. */
     ObjectNode reconfigureCatalogShard(ObjectNode request) {
         node.requireAvailable();
-        return ApiJson.read(node.await(
-                network().request(catalog().state().catalog().shard(), RELOAD_SERVICE, ApiJson.bytes(request))));
+        return ask(catalog().state().catalog().shard(), RELOAD_SERVICE, request);
+    }
+
+    /** Adds to the lists of a reload what the other connected shards cannot put into effect. */
+    void addOutcomes(Consumer<String> applied, Consumer<String> needRestart) {
+        for (String shard : connectedPeers(catalog().state().catalog().memberNames())) {
+            try {
+                ObjectNode outcome = ask(shard, OUTCOME_SERVICE, ApiJson.object());
+                outcome.path("applied").forEach(each -> applied.accept(each.asString() + " on shard " + shard));
+                outcome.path("needRestart").forEach(each -> needRestart.accept(each.asString() + " on shard " + shard));
+            } catch (IllegalStateException | ShardUnavailableException e) { // the local part of the reload continues
+                applied.accept("declarations (not applied: " + e.getMessage() + ") on shard " + shard);
+            }
+        }
+    }
+
+    /** Returns whether the other connected shards of a virtual host can limit its size without a restart. */
+    boolean enableSizeLimits(String virtualHost) {
+        return !(catalog().placements().get(virtualHost) instanceof Placement placement)
+                || connectedPeers(placement.shards()).stream()
+                        .map(shard -> ask(shard, SIZE_LIMITS_SERVICE, ApiJson.object().put("vhost", virtualHost)))
+                        .allMatch(each -> each.path("enabled").asBoolean());
+    }
+
+    /** A change of the catalog itself reports the shards that are not connected. */
+    private List<String> connectedPeers(List<String> shards) {
+        return shards.stream().filter(each -> !each.equals(config.list().self()) && network().unavailable(each) == null)
+                .toList();
+    }
+
+    private ObjectNode ask(String shard, String service, ObjectNode request) {
+        return ApiJson.read(node.await(network().request(shard, service, ApiJson.bytes(request))));
     }
 
     /** Places the virtual hosts that have no placement: first those for which the operator has chosen. */

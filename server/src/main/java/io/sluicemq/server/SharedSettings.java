@@ -307,6 +307,7 @@ final class SharedSettings {
                     shared, SharedConfiguration.of(previous.settings(), configuration), configuration);
         }
         if (configuration.equals(stored().configuration())) {
+            runtime.shards().ifPresent(shards -> shards.addOutcomes(applied::add, needRestart::add));
             return; // renewing certificates or addresses must work without a leader
         }
         ObjectNode request = ApiJson.object().put("actor", actor).set("configuration", configuration);
@@ -337,9 +338,22 @@ final class SharedSettings {
         if (!(runtime.shards().orElse(null) instanceof ShardRuntime shards)) {
             return reconfigureHere(request);
         }
-        return shards.catalog().state().holdsCatalog()
-                ? shards.node().change(null, () -> reconfigureHere(request))
-                : shards.reconfigureCatalogShard(request);
+        if (!shards.catalog().state().holdsCatalog()) {
+            return shards.reconfigureCatalogShard(request);
+        }
+        ObjectNode response = shards.node().change(null, () -> reconfigureHere(request));
+        shards.addOutcomes(response.withArrayProperty("applied")::add, response.withArrayProperty("needRestart")::add);
+        return response;
+    }
+
+    /** Applies the limits and declarations again, and returns the failures as {@link #reconfigure(ObjectNode)} does. */
+    ObjectNode reapply() {
+        ObjectNode response = ApiJson.object();
+        synchronized (this) {
+            apply(state).forEach(response.putArray("needRestart")::add);
+        }
+        runtime.requireServing().declare(effectiveConfig()).forEach(response.putArray("applied")::add);
+        return response;
     }
 
     private ObjectNode reconfigureHere(ObjectNode request) {
@@ -465,8 +479,8 @@ final class SharedSettings {
                 .orElse(SettingOverrides.UNLIMITED);
         if (max.isPresent()
                 && List.of(VhostConfigKeys.HOST_MAX_SIZE_BYTES, VhostConfigKeys.HOST_MAX_SIZE_MESSAGES).contains(option)
-                && !runtime.requireServing().await(engine -> engine.enableSizeLimits(name),
-                        "limiting a virtual host")) {
+                && !(runtime.requireServing().await(engine -> engine.enableSizeLimits(name), "limiting a virtual host")
+                        && runtime.shards().map(shards -> shards.enableSizeLimits(name)).orElse(true))) {
             throw new IllegalStateException("vhost '" + name + "' has queues but no size or message limit yet: set "
                     + key + " in the configuration and restart the broker");
         }

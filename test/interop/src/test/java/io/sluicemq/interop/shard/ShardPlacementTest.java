@@ -177,4 +177,20 @@ class ShardPlacementTest {
         assertThat(column("links", "shard")).containsOnly("b");
         eventually(() -> assertThat(shards.admin("a").problems()).isEmpty());
     }
+
+    @Test
+    void shouldReportTheDeclarationsAndLimitsThatAnotherShardCannotApply() throws Exception {
+        assertThat(expect(400, "POST", "definitions", """
+                {'parameters':[{'vhost':'/','component':'vhost-limits','name':'limits','value':{'max-size-messages':9}}]}"""))
+                .contains("has queues");
+        shards.channel("b").queueDeclare("taken", false, false, false, null);
+        shards.yaml = shards.yaml.replace("{name: declared}", "{name: taken}")
+                + "virtual-host-limits: [{name: /, max-size-messages: 9}]\n";
+
+        for (String shard : List.of("c", "a")) {
+            var result = shards.reload(shard);
+            assertThat(result.applied().toString()).contains("(not applied: ", "taken", "on shard b");
+            assertThat(result.needRestart()).singleElement().asString().contains("virtual-host-limits", "on shard b");
+        }
+    }
 }
