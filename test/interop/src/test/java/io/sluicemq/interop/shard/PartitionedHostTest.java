@@ -346,8 +346,10 @@ class PartitionedHostTest {
     @Test
     void shouldApplyLaterDeclarationsAfterOnePartitionHasRejectedOne() throws Exception {
         Channel c = shards.channel("c");
-        String temporary = c.queueDeclare().getQueue();
-        request("a", "PUT", "vhost-limits/%2F/max-queues", "{'value': 4}", 204);
+        for (int i = 0; i < 20; i++) {
+            c.queueDeclare();
+        }
+        request("a", "PUT", "vhost-limits/%2F/max-queues", "{'value': 20}", 204);
 
         assertThat(request("b", "PUT", "queues/%2F/late", "{'durable': true}", 503)).contains("rejected by shard c");
         request("b", "POST", "bindings/%2F/e/amq.fanout/q/late", "{}", 503);
@@ -356,7 +358,7 @@ class PartitionedHostTest {
         c.exchangeDeclarePassive("later");
         assertThatThrownBy(() -> shards.channel("a").queueDeclarePassive("late"))
                 .hasStackTraceContaining("not on every partition");
-        c.queueDelete(temporary);
+        request("a", "PUT", "vhost-limits/%2F/max-queues", "{'value': 40}", 204);
         request("c", "PUT", "queues/%2F/late", "{'durable': true}", 201);
         publish(c, "amq.fanout", "", "bound");
         assertThat(c.messageCount("late")).isOne();
@@ -370,7 +372,7 @@ class PartitionedHostTest {
         request("b", "PUT", "policies/other/p", policy, 201);
 
         String config = shards.config("a") + """
-                address-settings: [{match: NAME, slow-consumer: {policy: delete, message-count: 1, delete-persistent: true}}]
+                address-settings: [{match: NAME, slow-consumer: {message-count: 1, policy: {name: delete, delete-persistent: true}}}]
                 """;
         assertThatThrownBy(() -> shards.reload("a", config.replace("NAME", "news")))
                 .hasMessageContainingAll("readers", "delete-persistent");

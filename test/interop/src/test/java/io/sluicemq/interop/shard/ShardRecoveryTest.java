@@ -271,7 +271,7 @@ class ShardRecoveryTest {
             }
         }
         shards.start("b");
-        assertThat(at("a").run(new ShardCommand(), "move", "b", "c", "--yes").exitCode()).isZero();
+        assertThat(at("a").run(new ShardCommand(), "move", "b", "c").exitCode()).isZero();
         restore("b", snapshot);
         shards.stop("a");
         shards.stop("c");

@@ -202,7 +202,7 @@ class ShardSettingsTest {
         shards.broker("b2").users().remove("ann", "test");
         assertThat(shards.broker("a").users().find("ann")).isEmpty();
 
-        shards.stop("a");
+        shards.broker("a").stop();
         cluster("b2").transfer("b3");
         eventually(() -> assertThat(shards.broker("b3").shardAdmin().map(each -> each.view().refusal("sales") == null))
                 .as("a failover needs no other shard").contains(true));
