@@ -36,7 +36,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -84,7 +83,8 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     public void enableMoves(VirtualHostStore store, PartitionedHosts hosts) {
         partitions = hosts;
         Executor delayed = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
-        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed), hosts::drainObstacles);
+        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed),
+                hosts::drainObstacles);
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -28,9 +29,11 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.agrona.collections.Long2LongHashMap;
 
@@ -44,6 +47,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     private final Map<String, RecoveredVirtualHost> hosts = new LinkedHashMap<>();
     private final Map<String, TopologyRecord.HostPlaced> placements = new LinkedHashMap<>();
+    private final Set<String> partialAfterCheckpoint = new HashSet<>();
     private final Map<Long, RecoveredQueue> queues = new HashMap<>();
     private final Long2LongHashMap moves = new Long2LongHashMap(MISSING);
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
@@ -129,10 +133,27 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
                 case JournalRecordType.SESSION -> session(SessionRecord.decode(payload));
                 case JournalRecordType.XA -> xa(XaRecord.decode(payload));
-                case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
+                case JournalRecordType.TOPOLOGY -> {
+                    TopologyRecord change = TopologyRecord.decode(payload);
+                    if (!(change instanceof TopologyRecord.HostPlaced placed && staysPartial(position, placed))) {
+                        topology(change);
+                    }
+                }
                 default -> throw new MalformedRecordException("unknown record type " + type);
             }
         });
+    }
+
+    /** Only the checkpoints that follow an import have its contents. Without one, the copy must not count as complete. */
+    private boolean staysPartial(long position, TopologyRecord.HostPlaced placed) {
+        if (!(placed.copy() instanceof VirtualHostCopy copy)) {
+            partialAfterCheckpoint.remove(placed.host());
+        } else if (copy.state() != VirtualHostCopy.State.PARTIAL) {
+            return partialAfterCheckpoint.contains(placed.host());
+        } else if (position >= checkpoint) {
+            partialAfterCheckpoint.add(placed.host());
+        }
+        return false;
     }
 
     @Override

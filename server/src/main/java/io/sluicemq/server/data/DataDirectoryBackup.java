@@ -9,7 +9,6 @@ import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.shard.catalog.LocalShard;
-import io.sluicemq.shard.partition.PartitionBackup;
 import io.sluicemq.store.JournalBackup;
 import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
@@ -135,7 +134,8 @@ public final class DataDirectoryBackup {
                     + ", which was already copied, has expired or was replaced; start again with --set new");
             return false;
         }
-        String failure = starts && earlier != null ? request("DELETE", BackupPositions.PATH + "/" + earlier.set()) : null;
+        String failure =
+                starts && earlier != null ? request("DELETE", BackupPositions.PATH + "/" + earlier.set()) : null;
         failure = failure == null ? request("POST", BackupPositions.PATH) : failure;
         position = failure == null ? BackupPositions.next(data) : null;
         if (earlier != null && earlier.equals(position)) {

@@ -73,7 +73,8 @@ public record CatalogOperations(CatalogReplica replica) {
             long highest = statuses.values().stream().flatMap(each -> each.copies().values().stream())
                     .mapToLong(copy -> Math.max(copy.epoch(), copy.move()))
                     .reduce(catalog.revision().number(), Math::max);
-            Catalog next = catalog.withRevision(new CatalogRevision(catalog.revision().generation(), highest, "", "", Map.of()));
+            Catalog next = catalog
+                    .withRevision(new CatalogRevision(catalog.revision().generation(), highest, "", "", Map.of()));
             for (String name : statuses.values().stream().flatMap(each -> each.copies().keySet().stream()).distinct()
                     .toList()) {
                 next = rebuild(next, name);

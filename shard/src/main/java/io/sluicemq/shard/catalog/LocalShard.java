@@ -53,7 +53,8 @@ public record LocalShard(
     }
 
     public String text() {
-        return new String(CatalogJson.encode(new Stored(FORMAT, name, confirmed || restarted, catalogLost, catalog)), UTF_8) + "\n";
+        return new String(CatalogJson.encode(new Stored(FORMAT, name, confirmed || restarted, catalogLost, catalog)),
+                UTF_8) + "\n";
     }
 
     public boolean joined() {

@@ -93,7 +93,8 @@ record PartitionDeclarations(
                         active.specs().stream(), added.specs().stream().filter(spec -> !dependsOn(spec, rejected)))),
                 list(added.specs().stream().filter(spec -> dependsOn(spec, rejected))),
                 list(removed.specs().stream().filter(spec -> rejected.contains(keyOf(spec)))),
-                rejections.reversed().values().stream().distinct().limit(MAX_REASONS).collect(Collectors.joining("; ")));
+                rejections.reversed().values().stream().distinct().limit(MAX_REASONS)
+                        .collect(Collectors.joining("; ")));
     }
 
     /**

@@ -68,7 +68,8 @@ public final class PartitionedHosts {
         this.executor = executor;
         this.requests = new PartitionRequests(network, executor);
         this.drain = new PartitionDrain(catalog, store, copies, requests, executor, delayed);
-        requests.serve(APPLY, (_, name) -> served(name).applyChanges().thenApply(outcome -> new String(CatalogJson.encode(outcome), StandardCharsets.UTF_8)));
+        requests.serve(APPLY, (_, name) -> served(name).applyChanges()
+                .thenApply(outcome -> new String(CatalogJson.encode(outcome), StandardCharsets.UTF_8)));
         requests.serve(RESOURCES, (_, name) -> completedFuture(PartitionDeclarations.encode(store.resources(name))));
         requests.serve(OBSTACLES, (_, _) -> completedFuture(drain.obstacles().collect(Collectors.joining("\n"))));
         catalog.addListener(() -> executor.execute(() -> catalog.placements().keySet().forEach(this::resume)));
@@ -192,7 +193,8 @@ public final class PartitionedHosts {
                 .filter(each -> each.getValue().partitioned() && each.getValue().shards().stream()
                         .allMatch(shard -> catalog.statuses().get(shard) instanceof ShardStatus status
                                 && status.holds(each.getKey(), each.getValue())))
-                .map(each -> complete(each.getKey(), PartitionDeclarations.of(each.getKey(), each.getValue()).version()))
+                .map(each -> complete(each.getKey(),
+                        PartitionDeclarations.of(each.getKey(), each.getValue()).version()))
                 .toList()));
     }
 

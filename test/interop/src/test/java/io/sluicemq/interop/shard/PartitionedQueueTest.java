@@ -428,14 +428,16 @@ class PartitionedQueueTest {
     /** On a slow machine a poll may end empty, but only after the whole wait. */
     private static void pollTen(Callable<?> poll) {
         AtomicInteger received = new AtomicInteger();
-        Awaitility.await().pollInSameThread().pollInterval(Duration.ofMillis(1)).atMost(Duration.ofSeconds(60)).until(() -> {
-            long start = System.nanoTime();
-            if (poll.call() != null) {
-                return received.incrementAndGet() == 10;
-            }
-            assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThanOrEqualTo(Duration.ofMillis(500));
-            return false;
-        });
+        Awaitility.await().pollInSameThread().pollInterval(Duration.ofMillis(1)).atMost(Duration.ofSeconds(60))
+                .until(() -> {
+                    long start = System.nanoTime();
+                    if (poll.call() != null) {
+                        return received.incrementAndGet() == 10;
+                    }
+                    assertThat(Duration.ofNanos(System.nanoTime() - start))
+                            .isGreaterThanOrEqualTo(Duration.ofMillis(500));
+                    return false;
+                });
     }
 
     @Test

@@ -180,7 +180,8 @@ class ShardPlacementTest {
 
     @Test
     void shouldReportTheDeclarationsAndLimitsThatAnotherShardCannotApply() throws Exception {
-        assertThat(expect(400, "POST", "definitions", """
+        assertThat(expect(400, "POST", "definitions",
+                """
                 {'parameters':[{'vhost':'/','component':'vhost-limits','name':'limits','value':{'max-size-messages':9}}]}"""))
                 .contains("has queues");
         shards.channel("b").queueDeclare("taken", false, false, false, null);

@@ -267,7 +267,8 @@ class ShardRecoveryTest {
         Path snapshot = wipe("b"); // keeps its inodes and times
         try (Stream<Path> files = Files.walk(snapshot)) {
             for (Path file : files.toList()) {
-                Files.copy(file, shards.data("b").resolve(snapshot.relativize(file)), StandardCopyOption.COPY_ATTRIBUTES);
+                Files.copy(file, shards.data("b").resolve(snapshot.relativize(file)),
+                        StandardCopyOption.COPY_ATTRIBUTES);
             }
         }
         shards.start("b");
@@ -283,5 +284,27 @@ class ShardRecoveryTest {
         shards.start("c");
         assertThat(shards.admin("b").view().refusal("b")).contains("is on shard c");
         assertThat(count("b", "b")).isEqualTo(50);
+    }
+
+    @Test
+    void shouldReportAMovedVirtualHostAsMissingIfItsCheckpointsAreLost() throws Exception {
+        startAndFill();
+        assertThat(at("a").run(new ShardCommand(), "move", "b", "c").exitCode()).isZero();
+        eventually(() -> assertThat(shards.catalog("c").statuses().get("b").copies()).isEmpty());
+        shards.stop("c");
+        try (var checkpoints = Files.newDirectoryStream(shards.data("c").resolve("log"), "checkpoint-*")) {
+            for (Path file : checkpoints) {
+                Files.delete(file);
+            }
+        }
+
+        shards.start("c");
+
+        assertThat(shards.catalog("c").state().missing()).containsExactly("b");
+        assertThat(count("a", "c")).isEqualTo(50);
+        shards.admin("a").accept("c");
+        fill("a", "b");
+        shards.restart("c");
+        assertThat(count("a", "b")).isEqualTo(50);
     }
 }

@@ -66,7 +66,8 @@ final class SimulatedShard implements CatalogReplica.Host {
         Executor delayed = task -> first.execute(() -> first.schedule(RETRY_NANOS, task));
         hosts = broker.engine.virtualHostStore(last::execute);
         network = new SimulatedShardNetwork(random, () -> {}, first, stored.list());
-        replica = new CatalogReplica(stored.afterRestart(), network, this, first::execute, delayed, Long.toString(random.nextLong()));
+        replica = new CatalogReplica(stored.afterRestart(), network, this, first::execute, delayed,
+                Long.toString(random.nextLong()));
         admin = new MoveOperations(
                 new MoveCoordinator(replica, network, hosts, last::execute, delayed), _ -> completedFuture(List.of()));
         replica.start();
