@@ -17,6 +17,7 @@ import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
@@ -51,7 +52,7 @@ final class StompConnection extends ProtocolConnection {
     private final StompInput input;
 
     /** Makes this connection's message IDs unique. */
-    private final String id = "ID:" + Long.toHexString(new SplittableRandom().nextLong());
+    private final String id = "ID:" + HexFormat.of().toHexDigits(new SplittableRandom().nextLong());
 
     private long lastMessageId;
     private StompVersion version = StompVersion.V1_0;
