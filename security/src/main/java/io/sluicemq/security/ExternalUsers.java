@@ -26,6 +26,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -140,6 +141,13 @@ public final class ExternalUsers implements AutoCloseable {
                 login.renewing.set(false);
             }
         });
+    }
+
+    /** Returns a user for the one operation for which the claims were stored. The present groups apply. */
+    UserPrincipal restore(String id, ExternalLogin.Claims claims) {
+        String[] parts = id.split(":", 2);
+        return new Login(parts[0], claims.name(), new Identity(parts[1], claims.name(), Set.copyOf(claims.groups()),
+                claims.granted() ? UserAccess.ALL : UserAccess.NONE, ExternalLogin.NEVER)).user;
     }
 
     /** Throws {@link AuthenticationException} if a name is empty, too long or has control characters. */
@@ -306,6 +314,12 @@ public final class ExternalUsers implements AutoCloseable {
             if (!access.equals(user.access().get())) {
                 user.access().publish(access);
             }
+        }
+
+        @Override
+        public synchronized Claims claims(Predicate<UserPrincipal> permits) {
+            return new Claims(user.name(), removed ? List.of() : List.copyOf(identity.groups()),
+                    !removed && permits.test(UserPrincipal.named(user.name(), identity.access())));
         }
 
         @Override

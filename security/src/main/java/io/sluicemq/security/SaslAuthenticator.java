@@ -180,9 +180,11 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         throw new IllegalStateException("SASL mechanism " + mechanism + " is offered but not implemented");
     }
 
-    /** Returns the local or anonymous user with this {@link UserPrincipal#id} without a login, or null. */
-    public @Nullable UserPrincipal findUser(String id) {
-        if (users.get().find(id) instanceof User user) {
+    /** Returns the user with this {@link UserPrincipal#id} without a login, or null. An external user has claims. */
+    public @Nullable UserPrincipal findUser(String id, ExternalLogin.@Nullable Claims claims) {
+        if (claims != null) {
+            return external.restore(id, claims);
+        } else if (users.get().find(id) instanceof User user) {
             return user.principal();
         }
         return anonymousAllowed && id.equals(ANONYMOUS_USER.id()) ? ANONYMOUS_USER : null;

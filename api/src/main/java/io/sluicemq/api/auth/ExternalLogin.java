@@ -1,5 +1,8 @@
 package io.sluicemq.api.auth;
 
+import java.util.List;
+import java.util.function.Predicate;
+
 /** The login of a user whom an identity provider authenticated. Thread-safe. */
 public interface ExternalLogin {
 
@@ -10,6 +13,16 @@ public interface ExternalLogin {
     static boolean isToken(String secret) {
         return secret.startsWith("eyJ") && secret.indexOf('.') != secret.lastIndexOf('.');
     }
+
+    /**
+     * What the provider has stated about a user. The broker stores it to authorize one operation without the login.
+     *
+     * @param granted whether the provider itself permits the operation, regardless of the groups
+     */
+    record Claims(String name, List<String> groups, boolean granted) {}
+
+    /** @param permits tests whether a user may perform the operation */
+    Claims claims(Predicate<UserPrincipal> permits);
 
     /** Returns the provider and the user's identifier there, such as {@code ldap:ann}. */
     String id();

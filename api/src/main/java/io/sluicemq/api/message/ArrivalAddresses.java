@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The address by which a message arrived in each of its queues. Diverts, bindings between exchanges, alternate
@@ -27,10 +28,15 @@ public record ArrivalAddresses(List<String> addresses, long[] queueIds, int[] in
         return new ArrivalAddresses(List.of(address), new long[0], new int[0]);
     }
 
-    /** Lists only the queues that do not have the most common address. The map must not be empty. */
-    public static ArrivalAddresses of(Map<Long, String> byQueueId) {
+    /**
+     * Lists only the queues that do not have the default address. The map must not be empty.
+     *
+     * @param preferred the default address, if a queue has it; otherwise the most common one is the default
+     */
+    public static ArrivalAddresses of(Map<Long, String> byQueueId, @Nullable String preferred) {
         Map<String, Integer> numbers = new HashMap<>();
         byQueueId.values().forEach(address -> numbers.merge(address, 1, Integer::sum));
+        numbers.replace(preferred, Integer.MAX_VALUE);
         List<String> addresses = new ArrayList<>(numbers.keySet());
         addresses.sort((a, b) -> numbers.getOrDefault(b, 0) - numbers.getOrDefault(a, 0));
         Map<String, Integer> indexes = new HashMap<>();

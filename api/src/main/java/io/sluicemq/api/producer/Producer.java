@@ -1,6 +1,7 @@
 package io.sluicemq.api.producer;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
@@ -127,6 +128,11 @@ public abstract class Producer {
 
     /** Returns whether a publish may overtake a blocked one for the same queue if their topics differ. */
     public boolean ordersPerTopic() {
+        return false;
+    }
+
+    /** Returns whether to discard a message that would wait for an alarm or behind an earlier blocked publish. */
+    public boolean dropsIfBlocked(Message message) {
         return false;
     }
 

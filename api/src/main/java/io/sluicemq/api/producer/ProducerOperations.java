@@ -29,9 +29,6 @@ public interface ProducerOperations {
     /** Counts and logs a message that was rejected for exceeding {@link #maxMessageBytes}. */
     void onMessageTooLarge();
 
-    /** Counts a publish without a confirm that the protocol dropped, because too many are blocked. */
-    void onBlockedPublishDropped();
-
     /** Publishes without a producer to throttle. */
     default PublishResult publish(Message message, @Nullable Completion completion) {
         return publish(message, completion, null);

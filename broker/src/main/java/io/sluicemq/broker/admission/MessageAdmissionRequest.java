@@ -5,17 +5,13 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.context.RetainedTopics;
-import io.sluicemq.broker.routing.MessageRouter;
 import java.util.List;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +23,6 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     private final Message message;
     protected final @Nullable MulticastAccounts exchange;
 
-    /** Includes the targets that the drop policy has removed. */
     private QueueProxy[] routed;
 
     /** @param exchange the accounts of the message's topics or exchanges, or null */
@@ -61,19 +56,18 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
                 && topics.mayExceedLimit(routedMessages().getFirst().routingKey(), message, target > 0);
     }
 
-    /** A session that has subscribed while a retained message waited has the previous value, and needs this one. */
     @Override
     public final void refreshTargets(RoutingView host) {
         if (retained() != null) {
-            Set<QueueProxy> known = Set.of(routed);
-            Message probe = RouteProbe.of(AddressOperations.TOPIC_EXCHANGE, routedMessages().getFirst().routingKey());
-            List<QueueProxy> added = MessageRouter.trace(host.table(), host.rules(), probe, false).stream()
-                    .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
-                    .filter(each -> each.queue().role() == QueueRole.SESSION && !known.contains(each))
-                    .toList();
+            List<QueueProxy> added = host.lateSubscribers(routedMessages().getFirst(), routed);
             routed = Stream.concat(Stream.of(routed), added.stream()).toArray(QueueProxy[]::new);
             addTargets(added);
         }
+    }
+
+    /** Returns the {@link #targets}, and those that the drop policy has removed. */
+    protected final QueueProxy[] routed() {
+        return routed;
     }
 
     /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.config;
 
+import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
@@ -9,6 +10,7 @@ import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -38,7 +40,7 @@ public record BrokerConfig(
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
         @Nullable Function<String, @Nullable MessageFilter> filters,
-        Function<String, @Nullable UserPrincipal> users) {
+        BiFunction<String, ExternalLogin.@Nullable Claims, @Nullable UserPrincipal> users) {
 
     public BrokerConfig {
         virtualHosts = List.copyOf(virtualHosts);
@@ -49,7 +51,7 @@ public record BrokerConfig(
     /** Creates a configuration without formats, limits or selectors. */
     public BrokerConfig(List<String> virtualHosts, long memoryBudgetBytes, Supplier<String> names) {
         this(virtualHosts, memoryBudgetBytes, Long.MAX_VALUE, 0, names,
-                List.of(), AddressSettings.NONE, Map.of(), null, _ -> null);
+                List.of(), AddressSettings.NONE, Map.of(), null, (_, _) -> null);
     }
 
     public BrokerConfig withMaxTransactionBytes(long bytes) {
@@ -83,7 +85,8 @@ public record BrokerConfig(
                 names, formats, addressSettings, virtualHostLimits, parser, users);
     }
 
-    public BrokerConfig withUsers(Function<String, @Nullable UserPrincipal> directory) {
+    public BrokerConfig withUsers(
+            BiFunction<String, ExternalLogin.@Nullable Claims, @Nullable UserPrincipal> directory) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
                 names, formats, addressSettings, virtualHostLimits, filters, directory);
     }

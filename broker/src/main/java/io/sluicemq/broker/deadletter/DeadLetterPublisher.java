@@ -18,12 +18,10 @@ import io.sluicemq.broker.admission.BlockedRequest;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
-import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
@@ -324,12 +322,8 @@ public final class DeadLetterPublisher {
             }
             context.counters.add(Counter.DEAD_LETTERED, source.queue().role() == QueueRole.DEFERRAL ? 0 : 1);
             reserved = takeReserved();
-            BodyCharge.attach(message(), targets.length);
-            if (targets.length > 1) {
-                message().share(new SharedMessageState(targets));
-                context.memory.charge(message().memoryBytes());
-            }
             RoutingResult route = RoutingResult.of(targets);
+            route.share(message(), 0, context.memory);
             if (route.persistsAll()) {
                 message().makeDurable();
             }
@@ -341,8 +335,9 @@ public final class DeadLetterPublisher {
         }
 
         /** Enqueues the message and removes its source; returns false if the journal has no capacity. */
-        boolean enqueue(RoutingResult route) {
+        boolean enqueue(RoutingResult admitted) {
             Message message = message();
+            RoutingResult route = admitted.plus(host.lateSubscribers(message, routed()));
             long position = BrokerJournal.NONE;
             int share = 0;
             if (route.isJournaled(message.durable())) {
@@ -354,12 +349,13 @@ public final class DeadLetterPublisher {
             } else {
                 message.published(context.loop.currentTimeMillis());
             }
+            route.share(message, admitted.size(), context.memory);
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
-                if (promised != null) {
+                if (promised != null && i < reserved.length) {
                     target.enqueuePromised(context, message, position, share, reserved[i]);
                 } else {
-                    target.enqueue(context, message, position, share, reserved[i], null, null);
+                    target.enqueue(context, message, position, share, i < reserved.length && reserved[i], null, null);
                 }
             }
             finish();

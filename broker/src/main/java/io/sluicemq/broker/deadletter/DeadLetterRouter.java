@@ -122,7 +122,8 @@ final class DeadLetterRouter {
         }
         boolean deferred = queue.role() == QueueRole.DEFERRAL;
         Message deadLetter = deferred
-                ? message.forwarded(message.path(), message.deaths()).scope(DeferralQueue.scopeOf(queue.name()))
+                ? message.forwarded(message.path(), message.deaths()).publisherId(message.publisherId())
+                        .scope(DeferralQueue.scopeOf(queue.name()))
                 : message.deadLettered(
                         requireNonNull(options.deadLetterExchange(reason)),
                         routingKey == null ? message.routingKey() : routingKey,

@@ -14,7 +14,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.StreamCompletion;
-import io.sluicemq.broker.journal.StreamSequence;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -133,11 +132,6 @@ public final class DuplicateDetector {
         @Override
         public boolean isPromised() {
             return promised;
-        }
-
-        @Override
-        public @Nullable StreamSequence sequence() {
-            return null;
         }
 
         @Override

@@ -5,6 +5,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.broker.capacity.BodyCharge;
+import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
@@ -140,6 +142,20 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             }
         }
         return of(Arrays.copyOf(all, count));
+    }
+
+    /** Appends the late subscribers of a retained message, unless the drop policy has kept it from being retained. */
+    public RoutingResult plus(List<QueueProxy> late) {
+        return late.isEmpty() || retained() == null ? this : union(of(late.toArray(QueueProxy[]::new)));
+    }
+
+    /** Makes the targets share a message that no queue has received. An earlier call has covered the first {@code from}. */
+    public void share(Message message, int from, LoopMemoryTracker memory) {
+        BodyCharge.attach(message, size() - from);
+        if (size() > Math.max(1, from)) {
+            message.share(new SharedMessageState(targets));
+            memory.charge(from > 1 ? 0 : message.memoryBytes());
+        }
     }
 
     /** Whether one of the first {@code count} queues already takes the message across the target's link. */

@@ -579,7 +579,7 @@ public final class MessageRecord {
         return new ArrivalAddresses(addresses, queueIds, indexes);
     }
 
-    private static List<String> readTexts(ByteBuffer p) throws MalformedRecordException {
+    static List<String> readTexts(ByteBuffer p) throws MalformedRecordException {
         // Each string takes at least one byte.
         int count = NumberCodec.readVarint(p, p.remaining());
         List<String> texts = new ArrayList<>(Math.min(count, 16));

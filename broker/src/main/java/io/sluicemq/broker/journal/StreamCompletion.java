@@ -12,7 +12,9 @@ public abstract class StreamCompletion extends Completion {
     }
 
     /** Returns the sequence to store in the message's record, or null. */
-    public abstract @Nullable StreamSequence sequence();
+    public @Nullable StreamSequence sequence() {
+        return null;
+    }
 
     /** Returns whether the target queue has promised capacity under its length limit. Called on the queue's loop. */
     public boolean isPromised() {

@@ -115,7 +115,7 @@ final class Renumbering implements QueueSections.PositionMap {
         return switch (record) {
             case SessionRecord.State state -> new SessionRecord.State(
                     id(state.id()), state.host(), state.clientId(), state.user(), state.expiryMillis(),
-                    state.closedMillis(), state.willDelayMillis(), state.willRetained(), state.will());
+                    state.closedMillis(), state.willDelayMillis(), state.willRetained(), state.will(), state.claims());
             case SessionRecord.Value value ->
                 new SessionRecord.Value(id(value.id()), value.name(), value.value(), 0, 0);
             case SessionRecord.Removed _,SessionRecord.Ended _ -> throw unexpected(record);

@@ -11,6 +11,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -56,8 +57,8 @@ final class QueueCoordinator extends QueueState {
     final Queue facade;
 
     final QueuePager pager = new QueuePager(this);
-    final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover());
     final Dispatcher dispatcher = new Dispatcher(this, pager);
+    final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover(), dispatcher::isSuspended);
     final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
     final RedeliveryScheduler redeliveries = acks.redeliveries();
     final QueueExpiryTimer expiryTimer = new QueueExpiryTimer(this);
@@ -118,7 +119,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
-        if (!services.events().isObserved(account().virtualHost())) {
+        if (!services.events().isObserved(account().virtualHost()) || role() == QueueRole.DEFERRAL) {
             return;
         }
         Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());

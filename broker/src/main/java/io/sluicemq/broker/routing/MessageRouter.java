@@ -101,6 +101,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
     public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, Message routed) {
         message = routed;
         targets.publishAddress = steps == null ? routed.address() : null;
+        targets.admitsLateSubscribers = routed.scope() == AddressScope.RETAINED;
         diverted = false;
         filtered = false;
         missingTarget = null;

@@ -31,6 +31,9 @@ public final class TargetQueueSet<Q> {
     @Nullable
     String publishAddress;
 
+    /** Whether subscribers of the {@link #publishAddress} may join the route afterwards. */
+    boolean admitsLateSubscribers;
+
     /** The address whose queues are being added; null for the {@link #publishAddress}. */
     private @Nullable String currentAddress;
 
@@ -128,7 +131,7 @@ public final class TargetQueueSet<Q> {
         for (int i = 0; i < size(); i++) {
             byQueueId.put(queueId.applyAsLong(get(i)), arrivals.getOrDefault(get(i), publishAddress));
         }
-        return ArrivalAddresses.of(byQueueId);
+        return ArrivalAddresses.of(byQueueId, admitsLateSubscribers ? publishAddress : null);
     }
 
     /** Also resets scratch state left behind if routing threw an exception. */

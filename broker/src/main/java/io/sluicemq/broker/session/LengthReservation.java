@@ -1,7 +1,9 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -10,21 +12,40 @@ import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Capacity for one message under the length limits of its queues, obtained before the message is journaled. */
 @LoopOwned
 final class LengthReservation {
     private final Loop loop;
+    private final Message message;
     private final List<CommittedMessage> messages;
     private final List<Queue> promised = new ArrayList<>(1);
 
     LengthReservation(Loop loop, Message message) {
         this.loop = loop;
+        this.message = message;
         this.messages = List.of(new PromisedMessage(message));
     }
 
-    /** Adds a step to {@code completion}, which fails if the queue is full. */
-    void request(Queue queue, Completion completion) {
+    /** Reserves capacity in all queues of the message that have such a limit, or in none. */
+    void request(ServerSession session, Callback<@Nullable Void> callback) {
+        Completion all = Completion.of(loop, error -> {
+            if (error == null) {
+                callback.onSuccess(null);
+            } else {
+                release();
+                session.context().counters.increment(Counter.REFUSED_BY_POLICY);
+                callback.onFailure(error);
+            }
+        });
+        session.producers().routeFor(message).forMessage(message, session.clientId()).queues().stream()
+                .filter(queue -> queue.options().rejectsOverflow())
+                .forEach(queue -> request(queue, all));
+        all.seal();
+    }
+
+    private void request(Queue queue, Completion completion) {
         completion.addPending();
         loop.send(queue.loop(), () -> {
             BrokerError error = queue.isRemoved() ? null : queue.promise(messages);

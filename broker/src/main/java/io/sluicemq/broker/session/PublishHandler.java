@@ -15,15 +15,14 @@ import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditReservation;
-import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.duplicate.DuplicateDetector;
 import io.sluicemq.broker.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
@@ -47,6 +46,7 @@ final class PublishHandler {
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
+    private final RoutingView host;
     private final SessionAlarmState alarm;
     private final AdmissionController admission;
     private final InputBudget.Account input;
@@ -60,6 +60,7 @@ final class PublishHandler {
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
+        this.host = session.host();
         this.alarm = session.alarm();
         this.admission = session.admission();
         this.input = session.input();
@@ -74,6 +75,13 @@ final class PublishHandler {
             context.counters.increment(Counter.REFUSED_BY_POLICY);
             publish.beginStep();
             publish.failStep(context.loop, error);
+        } else if (producer.blockedReason() instanceof BlockedReason reason
+                && producer.dropsIfBlocked(publish.message())
+                && (blockingAlarm(publish) != null || spool.mustTake(publish) || mustFollow(publish))) {
+            context.counters.increment(Counter.DROPPED_WHILE_BLOCKED);
+            publish.beginStep();
+            publish.failStep(context.loop, new BrokerError.AddressFull(
+                    publish.message().address(), host.name(), reason.limit()));
         } else if (spool.mustTake(publish) || (deferralQueue(publish) != null && spool.shouldTake(publish))) {
             spendAsBlocked(publish);
             spool.add(publish, blockedSinceNanos(publish));
@@ -245,13 +253,7 @@ final class PublishHandler {
 
     /** Journals a message if it is durable, then enqueues it. */
     private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
-        Message message = publish.message();
-        RoutingResult route = publish.route();
-        BodyCharge.attach(message, route.size());
-        if (route.size() > 1) {
-            message.share(new SharedMessageState(route.targets()));
-            context.memory.charge(message.memoryBytes());
-        }
+        publish.route().share(publish.message(), 0, context.memory);
         if (ordered != null) {
             ordered.add(new OrderedPublish(publish, reserved));
         } else if (publish.completion() instanceof FirstPublish first && first.needsPromises()) {
@@ -305,14 +307,16 @@ final class PublishHandler {
         publish.beginStep();
         chargeInput(publish.message());
         context.journalBackpressure.awaitCapacity(() -> {
-            long position = publish.isJournaled() ? append(publish) : BrokerJournal.NONE;
+            RoutedPublish current = publish.withLateSubscribers(host);
+            long position = publish.isJournaled() ? append(current) : BrokerJournal.NONE;
             if (publish.isJournaled() && position == BrokerJournal.NONE) {
                 context.journalBackpressure.stillFull();
                 return;
             }
             int share = publish.isJournaled() ? context.journal().lastShare() : 0;
             releaseInput(publish.message());
-            enqueue(publish, reserved, position, share);
+            current.route().share(publish.message(), publish.route().size(), context.memory);
+            enqueue(current, reserved, position, share);
             publish.endStep(context.loop);
         }, publish.route().queues());
     }
@@ -341,8 +345,8 @@ final class PublishHandler {
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
             publish.beginStep();
-            targets[i].enqueue(
-                    context, message, position, share, reserved != null && reserved[i], completion, publish.producer());
+            boolean isReserved = reserved != null && i < reserved.length && reserved[i];
+            targets[i].enqueue(context, message, position, share, isReserved, completion, publish.producer());
         }
     }
 
@@ -381,7 +385,7 @@ final class PublishHandler {
                     open.add(route.targets()[i]);
                 }
             }
-            write(publish.withTargets(open.toArray(QueueProxy[]::new)), reserved);
+            write(publish.withTargets(open.toArray(QueueProxy[]::new), publish.routed()), reserved);
             publish.endStep(context.loop);
             return true;
         }
@@ -458,7 +462,7 @@ final class PublishHandler {
 
         @Override
         protected void onAdmitted() {
-            PublishHandler.this.onAdmitted(publish.withTargets(targets()), takeReserved());
+            PublishHandler.this.onAdmitted(publish.withTargets(targets(), routed()), takeReserved());
             message().releaseBody();
             if (blocked) {
                 publish.endStep(context.loop);
@@ -481,7 +485,7 @@ final class PublishHandler {
 
         @Override
         public void resubmit() {
-            publishInMemory(publish.withTargets(targets()));
+            publishInMemory(publish.withTargets(targets(), routed()));
             message().releaseBody();
             publish.endStep(context.loop);
         }

@@ -583,7 +583,8 @@ final class PublishSpool {
         void store(Message message) {
             RoutedPublish publish = new RoutedPublish(
                     message.charge(message().charge()), route, exchange, entry.completion, lane.producer);
-            publisher.onAdmitted(publish.withTargets(targets()), reservedTargets);
+            publisher.onAdmitted(publish.withTargets(targets(), routed()).withLateSubscribers(session.host()),
+                    reservedTargets);
             lane.reading--;
             withdraw();
             if (entry.completion != null) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -23,22 +24,35 @@ import org.jspecify.annotations.Nullable;
  * @param multicast the accounts of the message's topics or exchanges; null if none of them has a limit
  * @param completion null if the publish needs no confirm
  * @param producer null if there is no client to slow down
+ * @param routed the targets, and those that the drop policy has removed
  */
+@SuppressWarnings("ArrayRecordComponent") // shared with the route
 record RoutedPublish(
         Message message,
         RoutingResult route,
         @Nullable MulticastAccounts multicast,
         @Nullable Completion completion,
-        @Nullable Producer producer) {
+        @Nullable Producer producer,
+        QueueProxy[] routed) {
 
-    RoutedPublish withTargets(QueueProxy[] targets) {
+    RoutedPublish(Message message, RoutingResult route, @Nullable MulticastAccounts multicast,
+            @Nullable Completion completion, @Nullable Producer producer) {
+        this(message, route, multicast, completion, producer, route.targets());
+    }
+
+    RoutedPublish withTargets(QueueProxy[] targets, QueueProxy[] all) {
         return targets == route.targets()
                 ? this
-                : new RoutedPublish(message, RoutingResult.of(targets), multicast, completion, producer);
+                : new RoutedPublish(message, RoutingResult.of(targets), multicast, completion, producer, all);
+    }
+
+    /** Call after admission, for a publish that has waited since. The added queues have no reserved capacity. */
+    RoutedPublish withLateSubscribers(RoutingView host) {
+        return withTargets(route.plus(host.lateSubscribers(message, routed)).targets(), routed);
     }
 
     RoutedPublish withCompletion(Completion other) {
-        return new RoutedPublish(message, route, multicast, other, producer);
+        return new RoutedPublish(message, route, multicast, other, producer, routed);
     }
 
     /** A deferred message does not count against its topics yet. */

@@ -5,7 +5,6 @@ import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -224,21 +223,11 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void reserve(Message message, Callback<@Nullable Void> callback) {
-        LengthReservation requested = new LengthReservation(context.loop, message);
-        reservation = requested;
-        Completion all = Completion.of(context.loop, error -> {
-            if (error == null) {
-                callback.onSuccess(null);
-            } else {
-                releaseReservation();
-                context.counters.increment(Counter.REFUSED_BY_POLICY);
-                callback.onFailure(error);
-            }
-        });
-        session.producers().routeFor(message).forMessage(message, session.clientId()).queues().stream()
-                .filter(queue -> queue.options().rejectsOverflow())
-                .forEach(queue -> requested.request(queue, all));
-        all.seal();
+        reservation = new LengthReservation(context.loop, message);
+        reservation.request(session, Callback.of(callback::onSuccess, error -> {
+            reservation = null;
+            callback.onFailure(error);
+        }));
     }
 
     private void releaseReservation() {

@@ -253,11 +253,6 @@ public final class SessionProducers
     }
 
     @Override
-    public void onBlockedPublishDropped() {
-        context.counters.increment(Counter.DROPPED_WHILE_BLOCKED);
-    }
-
-    @Override
     public void deferBlockedPublishes(Duration delay) {
         admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),
                 (queue, done) -> session.topology().declareAuthorized(
@@ -358,7 +353,7 @@ public final class SessionProducers
                 all = result;
             }
         }
-        copies.getFirst().arrivals(arrivals.isEmpty() ? null : ArrivalAddresses.of(arrivals));
+        copies.getFirst().arrivals(arrivals.isEmpty() ? null : ArrivalAddresses.of(arrivals, null));
         return all;
     }
 

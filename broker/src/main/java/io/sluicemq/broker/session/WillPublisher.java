@@ -11,6 +11,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +40,32 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
             session.retained().create(Callback.then(() -> publish(will), this::onCompleted));
             return;
         }
-        Completion completion = Completion.of(session.loop(), this::onCompleted);
+        LengthReservation reservation = new LengthReservation(session.loop(), will);
+        if (will.scope() == AddressScope.RETAINED && session.producers().routeFor(will).rejectsOverflow()) {
+            reservation.request(session, Callback.then(() -> publish(will, reservation), this::onCompleted));
+        } else {
+            publish(will, reservation);
+        }
+    }
+
+    private void publish(Message will, LengthReservation reservation) {
+        Completion completion = new StreamCompletion(session.loop()) {
+            @Override
+            public boolean mayBeRejected() {
+                return will.scope() != AddressScope.RETAINED;
+            }
+
+            @Override
+            public void onStored(int queues) {
+                reservation.release();
+            }
+
+            @Override
+            protected void complete(@Nullable BrokerError error) {
+                reservation.release();
+                onCompleted(error);
+            }
+        };
         if (session.producers().checkPublishAccess(will.exchange(), will.routingKey()) != null
                 || session.producers().publish(will, completion, this) instanceof PublishRefusal) {
             session.context().counters.increment(Counter.DROPPED_WILLS);

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SharedBudget.Share;
@@ -38,10 +37,6 @@ public final class ClientSession {
     ClientSessionRegistry.@Nullable Request holder;
     ClientSessionRegistry.@Nullable Request successor;
     Loop.@Nullable Timer timer;
-
-    /** The user of the delayed will; null if there is none, or if it was recovered. */
-    @Nullable
-    UserPrincipal willUser;
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
     private final Share memory;

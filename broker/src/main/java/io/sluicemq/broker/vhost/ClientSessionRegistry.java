@@ -6,6 +6,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.ExternalLogin;
+import io.sluicemq.api.auth.ExternalLogin.Claims;
+import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
@@ -165,7 +167,9 @@ public final class ClientSessionRegistry {
     }
 
     private static long bytesOf(State state) {
-        return ClientSession.SESSION_BYTES + 4L * state.clientId().length() + state.will().bytes().length;
+        List<String> groups = state.claims() instanceof Claims claims ? claims.groups() : List.of();
+        return ClientSession.SESSION_BYTES + 4L * state.clientId().length() + state.will().bytes().length
+                + groups.stream().mapToLong(ClientSession::bytesOf).sum();
     }
 
     /** Stores a new state, and schedules what is due next if the session has no connection. */
@@ -210,7 +214,6 @@ public final class ClientSessionRegistry {
         boolean ends = expiryMillis == 0 || !session.durable || host.isDeleted();
         boolean delayed = will != null && will.delayMillis() > 0 && !ends;
         UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
-        session.willUser = delayed ? user : null;
         session.holder = null;
         if (will != null && !delayed) {
             requireNonNull(wills).publish(requireNonNull(user), session.state.clientId(), will.message());
@@ -221,13 +224,20 @@ public final class ClientSessionRegistry {
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
-                            encode(will.message()))
+                            encode(will.message()), claimsOf(requireNonNull(user), closed.clientId(), will.message()))
                     : closed);
         }
         if (session.successor instanceof Request next) {
             session.successor = null;
             open(next);
         }
+    }
+
+    private @Nullable Claims claimsOf(UserPrincipal user, String clientId, Message will) {
+        return user.external() instanceof ExternalLogin login
+                ? login.claims(own -> own.permissionsIn(host.name(), clientId)
+                        .allowsKey(Permission.WRITE, will.exchange(), will.routingKey()))
+                : null;
     }
 
     private static byte[] encode(Message message) {
@@ -242,15 +252,12 @@ public final class ClientSessionRegistry {
         if (state.will().bytes().length == 0) {
             return;
         }
-        UserPrincipal user = session.willUser != null ? session.willUser : host.config().users().apply(state.user());
-        session.willUser = null;
+        UserPrincipal user = host.config().users().apply(state.user(), state.claims());
         if (user == null) {
             host.home().metrics.accessDenied(
                     "the will of client ID '" + state.clientId() + "', whose user '" + state.user() + "' is unknown");
             host.home().counters.increment(Counter.DROPPED_WILLS);
             return;
-        } else if (user.external() instanceof ExternalLogin login) {
-            login.watch(() -> {}).run(); // applies the changes of its groups since the connection closed
         }
         try {
             Message message = MessageRecord.decode(

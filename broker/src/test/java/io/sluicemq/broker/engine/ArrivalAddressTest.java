@@ -49,7 +49,8 @@ class ArrivalAddressTest {
     @Test
     void shouldFollowTheQueuesToTheirIdsInAnotherJournal() throws MalformedRecordException {
         Map<Long, String> addresses = Map.of(1L, "common", 2L, "second", 3L, "third", 4L, "common");
-        Message message = TestBroker.persistent("x", "", "").publisherId(7).arrivals(ArrivalAddresses.of(addresses));
+        Message message =
+                TestBroker.persistent("x", "", "").publisherId(7).arrivals(ArrivalAddresses.of(addresses, null));
         byte[] names = MessageRecord.names(message);
         ByteBuffer record = ByteBuffer.allocate(MessageRecord.length(message, names, 0)).order(ByteOrder.LITTLE_ENDIAN);
         MessageRecord.encode(record, message, names);

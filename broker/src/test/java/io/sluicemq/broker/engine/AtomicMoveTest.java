@@ -32,7 +32,7 @@ class AtomicMoveTest {
         client.declaresDurable("target", Map.of());
         client.does(() -> client.client.producers().deferBlockedPublishes(Duration.ofMillis(10)));
         client.publishes(TestBroker.message("", "target", "transient"));
-        var confirm = client.publishesConfirmed(persistent("target", TEXT));
+        var confirm = client.publishesConfirmed(persistent("target", TEXT).publisherId(7));
         broker.advanceMillis(100);
         confirm.result();
 
@@ -40,6 +40,10 @@ class AtomicMoveTest {
 
         assertThat(broker.counters().removals())
                 .isEqualTo(Map.of(RemovalReason.ACKNOWLEDGED, 1L, RemovalReason.MOVED, 1L));
+        Delivery moved = client.gets("target");
+        assertThat(moved.message().publisherId()).as("no-local still applies").isEqualTo(7);
+        client.settles(moved, Delivery.Outcome.RELEASED);
+
         assertOneCopyAfterACrash();
     }
 

@@ -13,6 +13,7 @@ import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -28,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A subscriber receives each message of a topic once: in its snapshot or in its queue. When a message that was also
  * routed to that queue replaces another, the snapshot pins the replaced one, which stays stored until it is read. An
- * empty message deletes its topic, and stays while the topic has pins, so that recovery does not restore them.
+ * empty message deletes its topic, and stays while the topic has pins, so that recovery does not restore them. A
+ * message that expires cannot stay, so it removes the pinned ones, and their snapshots omit the topic.
  */
 @LoopOwned
 public final class RetainedTopicIndex implements RetainedTopics {
@@ -48,7 +50,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final QueuePager pager;
     private final LastValueIndex index;
     private final Map<Watch, Set<TopicCursor>> cursors = new HashMap<>(0);
-    private final Map<String, Integer> pinCounts = new HashMap<>(0);
+    private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
 
     /** The bytes that a replacement releases, for each topic that has a message. Producers' loops read it. */
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
@@ -100,12 +102,16 @@ public final class RetainedTopicIndex implements RetainedTopics {
     /** Records the new message of a topic. Returns whether a snapshot has pinned its predecessor. */
     boolean onReplaced(Message message, @Nullable Value replaced) {
         String topic = message.routingKey();
+        boolean expires = message.ttlMillis() != Message.NO_TTL;
         // The index does not notice at once that a message has expired and released its capacity.
-        int bytes = message.ttlMillis() == Message.NO_TTL ? message.sizeBytes() : 0;
+        int bytes = expires ? 0 : message.sizeBytes();
         sizes.publish(message.bodyBytes() == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, bytes));
         Stream<String> queues = message.holders() instanceof Recipients all ? all.takeQueueNames() : Stream.empty();
         if (cursors.isEmpty()) {
             return false;
+        }
+        if (expires) {
+            pinsByTopic.getOrDefault(topic, List.of()).forEach(pin -> index.remove(pin.value));
         }
         List<TopicCursor> affected = queues
                 .flatMap(name -> Stream.of(new Watch(name, topic), new Watch(name, ANY_WILDCARD)))
@@ -121,13 +127,14 @@ public final class RetainedTopicIndex implements RetainedTopics {
         }
         Pin pin = new Pin(replaced, new RefCount(affected.size()));
         affected.forEach(cursor -> cursor.pins.put(topic, pin));
-        pinCounts.merge(topic, 1, Integer::sum);
+        pinsByTopic.computeIfAbsent(topic, _ -> new ArrayList<>(1)).add(pin);
         charge(topic, affected.size());
-        return true;
+        return !expires;
     }
 
     void removeIfDeleted(String topic) {
-        if (replacedBytes(topic) < 0 && !pinCounts.containsKey(topic) && values.remove(topic) instanceof Value empty) {
+        if (replacedBytes(topic) < 0 && !pinsByTopic.containsKey(topic)
+                && values.remove(topic) instanceof Value empty) {
             charge(topic, -1);
             index.remove(empty);
         }
@@ -138,7 +145,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
             charge(topic, -1);
             if (pin.cursors.release()) {
                 index.remove(pin.value);
-                pinCounts.computeIfPresent(topic, (_, count) -> count == 1 ? null : count - 1);
+                pinsByTopic.computeIfPresent(topic, (_, all) -> all.remove(pin) && all.isEmpty() ? null : all);
                 removeIfDeleted(topic);
             }
         });

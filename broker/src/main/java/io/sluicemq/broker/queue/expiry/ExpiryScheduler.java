@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PagedMessageRemover;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,11 +25,14 @@ public final class ExpiryScheduler {
     private long orderedTtl;
     private long queueTtl;
     private final PagedMessageRemover paged;
+    private final BooleanSupplier indexing;
     private Loop.@Nullable Timer timer;
     private long timerMillis = QueueEntry.NEVER;
     private boolean suspended;
 
-    public ExpiryScheduler(QueueState queue, PagedMessageRemover paged) {
+    /** @param indexing whether a last-value queue may have messages that must replace others before they expire */
+    public ExpiryScheduler(QueueState queue, PagedMessageRemover paged, BooleanSupplier indexing) {
+        this.indexing = indexing;
         this.queue = queue;
         this.paged = paged;
         this.queueTtl = queue.options().messageTtlMillis();
@@ -101,7 +105,7 @@ public final class ExpiryScheduler {
 
     /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
     private boolean mustSuspend() {
-        boolean full = queue.dequeue.mustDeferEviction() || queue.isFrozen();
+        boolean full = queue.dequeue.mustDeferEviction() || queue.isFrozen() || indexing.getAsBoolean();
         suspended |= full;
         return full;
     }
@@ -122,7 +126,7 @@ public final class ExpiryScheduler {
     private void expireDue() {
         timer = null;
         timerMillis = QueueEntry.NEVER;
-        if (queue.isRemoved() || queue.isFrozen() && mustSuspend()) {
+        if (queue.isRemoved() || (queue.isFrozen() || indexing.getAsBoolean()) && mustSuspend()) {
             return;
         }
         long now = queue.loop().currentTimeMillis();

@@ -446,11 +446,6 @@ final class StubBrokerSession
     }
 
     @Override
-    public void onBlockedPublishDropped() {
-        throw new UnsupportedOperationException();
-    }
-
-    @Override
     public ConnectionMemory connectionMemory() {
         throw new UnsupportedOperationException();
     }

@@ -32,8 +32,10 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -73,6 +75,7 @@ public final class InMemoryBroker implements AutoCloseable {
     private ManualWorkerScheduler workers;
     private BrokerEngine engine;
     private Protocol protocol;
+    private boolean stalled;
 
     public InMemoryBroker(ProtocolProvider provider) {
         this(provider, UnaryOperator.identity());
@@ -85,7 +88,7 @@ public final class InMemoryBroker implements AutoCloseable {
                         .with(MAX_SIZE_MESSAGES, 1L)
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))))
                 .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT.toMillis())
-                .withUsers(users::get)
+                .withUsers((id, _) -> users.get(id))
                 .withFormats(List.of(provider.format())));
         start();
     }
@@ -105,6 +108,36 @@ public final class InMemoryBroker implements AutoCloseable {
     /** Loses the connections and the unsynced data, and restarts. */
     public void crash() {
         disk.crash(new SplittableRandom(1), SimulatedDisk.Loss.ALL);
+        restart();
+    }
+
+    /** Like {@link #crash}, and also loses the records after the one that ends with this text. */
+    public void crashAfter(String text, Duration downtime) {
+        disk.crash(new SplittableRandom(1), SimulatedDisk.Loss.ALL);
+        for (var file : disk.list()) {
+            byte[] content = disk.content(file.name());
+            int at = new String(content, StandardCharsets.ISO_8859_1).lastIndexOf(text);
+            if (at >= 0) {
+                Arrays.fill(content, at + text.length(), content.length, (byte) 0);
+                disk.put(file.name(), content);
+            }
+        }
+        loops.passTime(downtime.toNanos());
+        restart();
+    }
+
+    /** Runs the actions while the journal neither writes nor reads. */
+    public void withStalledDisk(Runnable actions) {
+        stalled = true;
+        try {
+            actions.run();
+        } finally {
+            stalled = false;
+        }
+        settle();
+    }
+
+    private void restart() {
         connections.clear();
         long nanos = loops.nanoTime();
         loops = new ManualLoopGroup(2);
@@ -148,7 +181,7 @@ public final class InMemoryBroker implements AutoCloseable {
         boolean progress;
         do {
             loops.runAll();
-            progress = workers.runAll();
+            progress = !stalled && workers.runAll();
             for (Connection connection : connections) {
                 progress |= connection.flush();
             }

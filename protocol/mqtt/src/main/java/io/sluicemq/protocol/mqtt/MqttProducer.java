@@ -16,15 +16,15 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.CommandQueue;
-import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
+import io.sluicemq.protocol.common.connection.TransactionalPublisher;
 import java.util.ArrayDeque;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +35,6 @@ import org.jspecify.annotations.Nullable;
 final class MqttProducer extends ParkingProducer {
     private static final long MAX_ORDERED_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int MAX_UNACKNOWLEDGED = 0xFFFF;
-    private static final int MAX_BLOCKED_KEYS = 1024;
 
     private final MqttConnection connection;
     private final ResumableSession state;
@@ -44,8 +43,6 @@ final class MqttProducer extends ParkingProducer {
     private final ArrayDeque<Ack> ordered = new ArrayDeque<>(0);
     /** The publishes with QoS 2 that are not complete, by packet identifier. */
     private final Map<Integer, Ack> receiving = new HashMap<>(0);
-    /** The hash codes of the topics of blocked publishes with QoS 0. */
-    private final Set<Integer> blockedKeys = new HashSet<>(0);
 
     private long nextId;
     private int pending;
@@ -88,10 +85,10 @@ final class MqttProducer extends ParkingProducer {
             if (packet.qos() == 1 || !state.isReceived(packet.packetId())) {
                 Message message = toMessage(packet, key);
                 if ((packet.qos() == 2 || packet.retain()) && state.needsReservation(message)) {
-                    reserveAndPublish(packet, message, ack);
-                    return;
+                    reserve(message, ack, () -> publish(message, ack));
+                } else {
+                    publish(message, ack);
                 }
-                publish(message, ack);
             }
             ack.seal();
         }
@@ -99,22 +96,19 @@ final class MqttProducer extends ParkingProducer {
     }
 
     /** Later packets wait for the reservation, which keeps the order of the messages. */
-    private void reserveAndPublish(Packet.Publish packet, Message message, Ack ack) {
+    private void reserve(Message message, Completion completion, Runnable publish) {
         commands.beginRequest();
-        Runnable finish = () -> {
-            ack.seal();
-            packet.stored().release();
+        completion.addPending();
+        message.retainBody();
+        Consumer<@Nullable BrokerError> finish = error -> {
+            if (error == null && open) {
+                publish.run();
+            }
+            completion.finish(loop(), error);
+            message.releaseBody();
             commands.endRequest();
         };
-        state.reserve(message, Callback.of(_ -> {
-            if (open) {
-                publish(message, ack);
-            }
-            finish.run();
-        }, error -> {
-            ack.setError(error);
-            finish.run();
-        }));
+        state.reserve(message, Callback.then(() -> finish.accept(null), finish::accept));
     }
 
     private void publish(Message message, Ack ack) {
@@ -139,18 +133,26 @@ final class MqttProducer extends ParkingProducer {
         }
     }
 
-    /** Such a client cannot be stopped, and a read pause would stop its other topics too. */
+    /** A client cannot be stopped from publishing with QoS 0, and a read pause would stop its other topics too. */
+    @Override
+    public boolean dropsIfBlocked(Message message) {
+        return connection.parkedPublishes().isNearLimit() && MqttMessageFormat.qos(message.header()) == 0;
+    }
+
     private void publishUnacknowledged(Message message) {
-        if (connection.parkedPublishes().isNearLimit() && blockedKeys.contains(message.routingKey().hashCode())) {
-            connection.session().producers().onBlockedPublishDropped();
-            logDropped(new BrokerError.AddressFull(message.routingKey(), "", ConnectionReport.blockedOn(this)));
-            return;
+        if (message.scope() == AddressScope.RETAINED && state.needsReservation(message)) {
+            Completion result = Completion.of(loop(), error -> Optional.ofNullable(error).ifPresent(this::logDropped));
+            reserve(message, result, () -> publishUnacknowledged(
+                    message, same -> state.publishOnce(same, ResumableSession.NO_ID, result, this)));
+            result.seal();
+        } else {
+            publishUnacknowledged(message, null);
         }
-        int parked = parkedMessages();
-        if (publish(message, null, null) instanceof PublishRefusal refusal) {
+    }
+
+    private void publishUnacknowledged(Message message, @Nullable TransactionalPublisher reserved) {
+        if (publish(message, null, reserved) instanceof PublishRefusal refusal) {
             logDropped(explain(refusal, message));
-        } else if (parkedMessages() > parked && blockedKeys.size() < MAX_BLOCKED_KEYS) {
-            blockedKeys.add(message.routingKey().hashCode());
         }
     }
 
@@ -328,11 +330,6 @@ final class MqttProducer extends ParkingProducer {
     @Override
     public void onRejected(BrokerError error) {
         logDropped(error);
-    }
-
-    @Override
-    protected void onParkedDrained() {
-        blockedKeys.clear();
     }
 
     @Override

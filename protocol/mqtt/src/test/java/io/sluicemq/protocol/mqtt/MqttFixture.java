@@ -5,6 +5,9 @@ import static io.sluicemq.protocol.mqtt.MqttWireClient.RETAIN;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.packet;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.routing.Divert;
+import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -23,7 +26,10 @@ abstract class MqttFixture {
 
     static InMemoryBroker start(Map<String, AddressLimits> hostLimits) {
         AddressSettings settings = new AddressSettings(
-                List.of(rule("block", AddressFullPolicy.BLOCK), rule("fail", AddressFullPolicy.FAIL)));
+                List.of(rule("block", AddressFullPolicy.BLOCK), rule("fail", AddressFullPolicy.FAIL)))
+                .withRouting(new RoutingRules(List.of(new Divert("audit", "/", WildcardPattern.of("block"),
+                        Divert.Side.TOPIC, null, false, List.of(new Divert.Target("audit", Divert.Side.TOPIC, null)))),
+                        List.of()));
         return new InMemoryBroker(new MqttProvider(MqttOptions.DEFAULT),
                 config -> config.withAddressSettings(settings).withVirtualHostLimits(hostLimits));
     }

@@ -40,6 +40,19 @@ final class MqttWireClient {
         return client;
     }
 
+    /** The session ends with the connection, so it does not wait for the journal. */
+    static MqttWireClient connectTransient(InMemoryBroker broker, String id) {
+        MqttWireClient client = new MqttWireClient(broker);
+        assertThat(client.call(packet(0x10, "MQTT", (byte) 5, (byte) 0xC2, 0, (byte) 0, id, id,
+                InMemoryBroker.PASSWORD))).containsExactly("CONNACK 00");
+        return client;
+    }
+
+    /** Retains a message that expires after a second. */
+    void publishExpiring(String topic, String text) {
+        call(packet(0x30 | QOS_1 | RETAIN, topic, ++lastId, (byte) 5, (byte) 2, 0, 1, text.getBytes(UTF_8)));
+    }
+
     /** The will has the text "gone" and QoS 1, and is retained. */
     static MqttWireClient connectWithWill(InMemoryBroker broker, String id, String topic, int delaySeconds) {
         MqttWireClient client = new MqttWireClient(broker);

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressLimits;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -108,8 +109,9 @@ class RetainedPublishTest extends MqttFixture {
         assertThat(subscriber.receiveAll()).containsExactly("known=2");
     }
 
-    @Test
-    void shouldBoundQos0DuringADiskAlarm() {
+    @ParameterizedTest
+    @ValueSource(ints = {1, 3000})
+    void shouldBoundQos0DuringADiskAlarm(int topics) {
         MqttWireClient client = connect("p");
         client.subscribe("commands");
         client.publish("t", RETAIN, "first");
@@ -117,11 +119,79 @@ class RetainedPublishTest extends MqttFixture {
         String text = "x".repeat(4000);
 
         for (int i = 0; i < 3000; i++) {
-            client.publish("t", RETAIN, text);
+            client.publish("t" + i % topics, RETAIN, text);
         }
 
         assertThat(broker.counters().messageBytes()).isLessThan(1 << 20);
         assertThat(broker.counters().get(Counter.DROPPED_WHILE_BLOCKED)).isGreaterThan(2000);
         assertThat(client.publish("commands", 0, "flows")).containsExactly("commands=flows");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, QOS_1})
+    void shouldReachThoseWhoSubscribeWhileItWaitsForAJournalBuffer(int qos) {
+        MqttWireClient publisher = connect("p");
+        MqttWireClient late = MqttWireClient.connectTransient(broker, "late");
+        publisher.publish("t", RETAIN, "old");
+
+        broker.withStalledDisk(() -> {
+            for (int i = 0; i < 600; i++) {
+                publisher.publish("t", qos | RETAIN, i + " ".repeat(20_000));
+            }
+            assertThat(late.subscribe("t")).singleElement().asString().doesNotContain("599");
+        });
+
+        List<Integer> live = late.receiveAll().stream().map(each -> Integer.valueOf(each.substring(2).trim())).toList();
+        assertThat(live).isSorted().doesNotHaveDuplicates().endsWith(599);
+    }
+
+    @Test
+    void shouldReachThoseWhoSubscribeWhileItIsReadFromTheSpool() {
+        MqttWireClient slow = MqttWireClient.connectTransient(broker, "slow");
+        slow.subscribe("block");
+        MqttWireClient publisher = connect("p");
+        MqttWireClient late = MqttWireClient.connectTransient(broker, "late");
+        for (int i = 0; i < 40; i++) {
+            publisher.publish("block", QOS_1 | RETAIN, i + " ".repeat(20_000));
+        }
+        List<String> received = new ArrayList<>();
+
+        broker.withStalledDisk(() -> {
+            slow.connection.drop();
+            received.addAll(late.subscribe("block"));
+        });
+
+        received.addAll(late.receiveAll());
+        assertThat(received).hasSizeGreaterThan(1).map(each -> Integer.valueOf(each.replaceAll("\\D+", "")))
+                .isEqualTo(IntStream.range(40 - received.size(), 40).boxed().toList());
+    }
+
+    @Test
+    void shouldReachALateSubscriberByItsOwnTopicDespiteADivert() {
+        MqttWireClient slow = fill("block");
+        List<MqttWireClient> auditors = IntStream.range(0, 3).mapToObj(i -> connect("auditor" + i)).toList();
+        auditors.forEach(each -> each.subscribe("audit"));
+        connect("p").publish("block", QOS_1 | RETAIN, "second");
+        MqttWireClient late = connect("late");
+        late.subscribe("block");
+
+        slow.receiveAll();
+
+        assertThat(late.receiveAll()).containsExactly("block=second");
+        auditors.forEach(each -> assertThat(each.receiveAll()).containsExactly("audit=second"));
+    }
+
+    @Test
+    void shouldReplaceItsPredecessorAlthoughItExpiresBeforeRecovery() {
+        MqttWireClient publisher = connect("p");
+        publisher.publish("t", QOS_1 | RETAIN, "old");
+        publisher.publish("other", QOS_1 | RETAIN, "kept");
+        publisher.publishExpiring("t", "short-lived");
+
+        broker.crashAfter("short-lived", Duration.ofSeconds(2));
+        broker.advance(Duration.ofSeconds(1));
+
+        assertThat(retained("t")).isEmpty();
+        assertThat(broker.counters().readyMessages()).isOne();
     }
 }

@@ -6,6 +6,7 @@ import static io.sluicemq.protocol.mqtt.MqttWireClient.connectPacket;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.subscribePacket;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
@@ -58,6 +59,20 @@ class RetainedSnapshotTest extends MqttFixture {
         broker.crash();
 
         assertThat(retained("z/#")).containsExactly("retained z/door=closed", "retained z/new=new");
+    }
+
+    @Test
+    void shouldNotRecoverThePredecessorOfAnExpiredMessage() {
+        subscribeAndChange(false);
+        MqttWireClient publisher = connect("q");
+        publisher.publishExpiring("z/door", "ajar");
+        publisher.publishExpiring("t/899", "new");
+        broker.advance(Duration.ofSeconds(2));
+        publisher.publish("z/new", QOS_1 | RETAIN, "synced");
+        broker.crash();
+
+        assertThat(retained("z/#")).containsExactly("retained z/new=synced");
+        assertThat(retained("t/899")).isEmpty();
     }
 
     @Test

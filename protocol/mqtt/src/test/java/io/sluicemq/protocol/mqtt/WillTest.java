@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.message.RemovalReason;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -57,6 +58,7 @@ class WillTest extends MqttFixture {
 
         assertThat(late.receiveAll()).containsExactly("block=gone");
         assertThat(retained("block")).containsExactly("retained block=gone");
+        assertThat(broker.counters().removals()).doesNotContainKey(RemovalReason.EXPIRED);
     }
 
     @Test

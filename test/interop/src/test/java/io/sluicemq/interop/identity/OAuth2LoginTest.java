@@ -25,6 +25,7 @@ import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import com.rabbitmq.client.impl.AMQConnection;
 import com.rabbitmq.client.impl.AMQImpl;
 import com.rabbitmq.client.impl.LongStringHelper;
+import io.sluicemq.clients.RawMqttClient;
 import io.sluicemq.testkit.LogCapture;
 import jakarta.jms.JMSException;
 import jakarta.jms.Session;
@@ -139,6 +140,38 @@ class OAuth2LoginTest {
         String admin = issuer.sign(olga.claim("https://x.org/roles", "admins"));
         assertThat(broker.get("/api/whoami", "Bearer " + admin)).contains("olga", "administrator");
         assertThat(broker.get("/api/whoami", basic("boss", admin))).contains("olga");
+    }
+
+    @Test
+    void shouldAuthorizeADelayedWillAfterARestart() throws Exception {
+        String storage = "data: '%s'".formatted(files.resolve("data"));
+        start("", storage);
+        Map<String, String> tokens = Map.of(
+                "revoked", issuer.token("revoked", "writers"),
+                "member", issuer.token("member", "apps"),
+                "scoped", issuer.sign(issuer.claims("scoped").claim("scope", "rabbitmq.write:%2f/amq.topic/{sub}")));
+        for (String id : tokens.keySet()) {
+            connectMqtt(id, tokens.get(id), new RawMqttClient.Will(8, "1800000e10", id, "gone")).close();
+        }
+        broker.close();
+        broker = new IdentityBroker(files, ACCOUNTS.replace("writers, permissions: [{virtual-host: /, write",
+                "writers, permissions: [{virtual-host: /, read") + issuer.configuration("") + storage);
+
+        try (RawMqttClient subscriber = connectMqtt("s", issuer.token("s", "apps"), null)) {
+            subscriber.subscribe("#", 0, "");
+            for (String id : List.of("revoked", "member", "scoped")) {
+                connectMqtt(id, tokens.get(id), null).close(); // the clean start ends the delay
+            }
+
+            assertThat(subscriber.expect(RawMqttClient.PUBLISH).topic()).isEqualTo("member");
+            assertThat(subscriber.expect(RawMqttClient.PUBLISH).topic()).isEqualTo("scoped");
+        }
+    }
+
+    private RawMqttClient connectMqtt(String id, String token, RawMqttClient.Will will) throws IOException {
+        RawMqttClient client = new RawMqttClient(broker.port(), 5, IdentityBroker.TIMEOUT);
+        client.connect(id, true, RawMqttClient.KEEP_SESSION, will, id, token);
+        return client;
     }
 
     @Test

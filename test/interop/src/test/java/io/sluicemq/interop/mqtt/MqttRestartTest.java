@@ -88,6 +88,18 @@ class MqttRestartTest {
             channel.queueBind("limited", "amq.topic", "t");
             assertThat(publisher.send("t", 3, "first")).isZero();
             assertThat(publisher.send("t", 3, "second")).isEqualTo(0x97);
+            publisher.publish("t", 1, 0, "", "QoS 0".getBytes(UTF_8));
+            assertThat(publisher.send("t", 3, "third")).isEqualTo(0x97);
+            connect(broker, "w", new Will(40, "", "t", "will"), false).close();
+            connect(broker, "w", null, true).close();
+
+            channel.queueDeclare("free", true, false, false, Map.of("x-max-length", 2, "x-overflow", "reject-publish"));
+            channel.queueBind("free", "amq.topic", "u");
+            publisher.subscribe("u", 0, "");
+            publisher.publish("u", 1, 0, "", "fits".getBytes(UTF_8));
+            MqttTest.expect(publisher, "fits", 0);
+            connect(broker, "v", new Will(40, "", "u", "fits too"), false).close();
+            MqttTest.expect(publisher, "fits too", 0);
         }
         try (SluiceMQ broker = startSmall(data);
                 RawMqttClient subscriber = connect(broker, "s", null, false)) {

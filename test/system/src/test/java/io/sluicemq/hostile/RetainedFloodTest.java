@@ -1,0 +1,46 @@
+package io.sluicemq.hostile;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.process.BrokerProcess;
+import java.io.ByteArrayOutputStream;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Nothing can stop a client that publishes with QoS 0, and a read pause would also stop its subscriptions. */
+@Tag("full")
+class RetainedFloodTest {
+    private static final int RETAIN = 1;
+
+    @Test
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void shouldBoundRetainedPublishesWithQos0DuringADiskAlarm() throws Exception {
+        try (BrokerProcess broker = BrokerProcess.probed(256).temporaryData()
+                .config("storage:\n  segment-size: 1MiB\n  max-size: 8MiB\n").start();
+                RawMqttClient client = new RawMqttClient(broker.port(), 4, Duration.ofMinutes(1))) {
+            client.connect("device", true, "", null, "guest", "guest");
+            client.subscribe("commands", 0, "");
+            for (int i = 0; i < 600; i++) {
+                client.publish("filler/" + i, RETAIN, 0, "", new byte[15_000]);
+            }
+            ByteArrayOutputStream thousand = new ByteArrayOutputStream();
+            for (int i = 0; i < 1000; i++) {
+                thousand.writeBytes(RawMqttClient.encode(0x30 | RETAIN, "state", new byte[1000]));
+            }
+
+            for (int i = 0; i < 400; i++) {
+                client.write(thousand.toByteArray());
+            }
+
+            client.publish("commands", 0, 0, "", "flows".getBytes(UTF_8));
+            assertThat(client.expect(RawMqttClient.PUBLISH).text()).isEqualTo("flows");
+            assertThat(broker.log()).anyMatch(line -> line.contains("Dropped a publish with QoS 0"));
+            assertThat(broker.liveHeapBytes()).isLessThan(64L << 20);
+            assertThat(broker.failedTasks()).isZero();
+        }
+    }
+}
