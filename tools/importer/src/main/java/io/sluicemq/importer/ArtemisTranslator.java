@@ -312,7 +312,9 @@ final class ArtemisTranslator {
             String type = permission.get("type").text();
             Set<String> names = Set.copyOf(permission.get("roles").words());
             switch (type) {
-                case "send", "consume", "createDurableQueue", "deleteDurableQueue" -> roles.put(type, names);
+                case "send", "consume", "createDurableQueue", "deleteDurableQueue", "createNonDurableQueue",
+                        "createTempQueue" ->
+                    roles.put(type, names);
                 case "manage", "view", "edit" -> throw permission.unsupported("give the user a 'role' instead");
                 case "browse" -> permission.approximated("only the roles that may consume can browse");
                 default -> permission.skip(Kind.NOT_NEEDED,
@@ -326,5 +328,7 @@ final class ArtemisTranslator {
         roles.put("configure", configure);
         roles.put("write", roles.getOrDefault("send", Set.of()));
         roles.put("read", roles.getOrDefault("consume", Set.of()));
+        roles.put(RolePermissions.SUBSCRIBE, Stream.of("createDurableQueue", "createNonDurableQueue", "createTempQueue")
+                .flatMap(type -> roles.getOrDefault(type, Set.of()).stream()).collect(Collectors.toSet()));
     }
 }

@@ -16,6 +16,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,6 +50,9 @@ final class RolePermissions {
             return !Collections.disjoint(roles.getOrDefault(permission, Set.of()), userRoles);
         }
     }
+
+    /** The roles that may create a subscription's queue. Without this entry in a rule, all its readers may. */
+    static final String SUBSCRIBE = "subscribe";
 
     private static final String EVERYONE = "*";
 
@@ -145,7 +149,7 @@ final class RolePermissions {
                     group.at("permissions").element("virtual-host", config.virtualHost(ImportedConfig.DEFAULT_HOST));
             for (String permission : List.of("configure", "write", "read")) {
                 List<String> patterns = rules.stream().filter(rule -> grants(rule, permission, role))
-                        .map(AccessRule::permissionPattern).toList();
+                        .flatMap(rule -> patternOf(rule, permission, role)).toList();
                 grant.put(permission, mergeKinds(patterns));
                 if (!patterns.isEmpty()) {
                     added.add(role);
@@ -159,6 +163,17 @@ final class RolePermissions {
             }
         });
         return added;
+    }
+
+    /** Reading a topic includes subscribing to it, for which Artemis requires a further permission. */
+    private Stream<String> patternOf(AccessRule rule, String permission, String role) {
+        if (!permission.equals("read") || !rule.roles.containsKey(SUBSCRIBE)
+                || rule.pattern.startsWith(ImportedConfig.QUEUES) || grants(rule, SUBSCRIBE, role)) {
+            return Stream.of(rule.permissionPattern());
+        }
+        rule.source.approximated("role " + role + " may not create a subscription, so it does not read these topics;"
+                + " to allow that, grant read for " + TOPICS + rule.names());
+        return rule.hasKind() ? Stream.empty() : Stream.of(QUEUES + rule.names());
     }
 
     /** Replaces {@code queues:a} and {@code topics:a} with {@code a}. */

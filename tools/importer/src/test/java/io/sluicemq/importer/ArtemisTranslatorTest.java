@@ -200,7 +200,7 @@ class ArtemisTranslatorTest extends ImportFixture {
                 listeners: {netty: {host: localhost, port: 5445}}
                 users: [{name: ann, password: "007", groups: [writers]}]
                 groups:
-                  - {name: readers, permissions: [{virtual-host: /, configure: [], write: [], read: ['#']}]}
+                  - {name: readers, permissions: [{virtual-host: /, configure: [], write: [], read: ['queues:#']}]}
                   - {name: writers, permissions: [{virtual-host: /, configure: [], write: ['#'], read: []}]}
                 address-settings: [{match: jms.queue.orders, dead-letter-address: DLQ, max-delivery-attempts: 3}]
                 declarations:

@@ -17,7 +17,7 @@ class WildFlySubsystemTest extends ImportFixture {
                     <subsystem xmlns="urn:jboss:domain:messaging-activemq:16.0">
                       <server name="default">
                         <journal pool-files="10"/>
-                        <security-setting name="#"><role name="guest" send="true" consume="true"/></security-setting>
+                        <security-setting name="#"><role name="guest" send="true" consume="true" create-non-durable-queue="true"/></security-setting>
                         <address-setting name="#" dead-letter-address="jms.queue.DLQ" max-size-bytes="10485760"/>
                         <http-acceptor name="http-acceptor" http-listener="default"/>
                         <remote-acceptor name="netty" socket-binding="messaging"/>
