@@ -185,10 +185,6 @@ final class EngineRuntime {
         return Objects.requireNonNull(links);
     }
 
-    Set<String> virtualHosts() {
-        return virtualHosts;
-    }
-
     TcpConnector linkConnector() {
         return Objects.requireNonNull(linkConnector);
     }

@@ -454,10 +454,6 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return !admin && spec.name().equals(name);
     }
 
-    SessionSpec spec() {
-        return spec;
-    }
-
     public void requestClose(String reason) {
         spec.listener().onCloseRequested(reason);
     }

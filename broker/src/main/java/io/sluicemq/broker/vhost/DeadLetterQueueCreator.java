@@ -64,7 +64,7 @@ final class DeadLetterQueueCreator {
             throw new IllegalStateException("invalid dead-letter queue arguments", e);
         }
         Loop loop = host.home().loop;
-        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null,
+        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options,
                 new CrossLoopCallback<>(loop, Callback.of(_ -> {}, error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(
                         LOG, failures, loop.nanoTime(),
                         "Failed to create the dead-letter queue or divert target '{}' in virtual host '{}': {}",

@@ -177,7 +177,7 @@ public final class DeclarationPlan {
             return refusal;
         }
         return plan(declared, planned.addQueue(name, spec), Kind.QUEUE, name,
-                (owner, done) -> host().topology().declareQueue(owner, spec, options, null, crossLoop(done)));
+                (owner, done) -> host().topology().declareQueue(owner, spec, options, crossLoop(done)));
     }
 
     private @Nullable BrokerError checkShared(QueueSpec spec, QueueOptions options) {

@@ -350,10 +350,9 @@ public final class TopologyWriter {
 
     /** Declares a queue for the configuration or an administrator's definitions, whose arguments are trusted. */
     public void declareQueue(
-            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
-            CrossLoopCallback<QueueStatus> response) {
+            QueueOwner session, QueueSpec spec, QueueOptions options, CrossLoopCallback<QueueStatus> response) {
         boolean ofAddress = spec.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC);
-        declareQueue(session, spec, ofAddress ? Ownership.ADDRESS_QUEUE : Ownership.ORDINARY, options, bound, response);
+        declareQueue(session, spec, ofAddress ? Ownership.ADDRESS_QUEUE : Ownership.ORDINARY, options, null, response);
     }
 
     /**

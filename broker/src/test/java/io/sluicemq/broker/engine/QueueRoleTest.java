@@ -33,7 +33,7 @@ class QueueRoleTest {
         QueueSpec spec = new QueueSpec(name, true, false, false, Map.of(), role);
         QueueOptions options = QueueOptions.parse(spec, "/");
         return client.asks(reply -> host.topology().declareQueue(
-                new BrokerQueueOwner(host, "test"), spec, options, null, new CrossLoopCallback<>(client.loop, reply)));
+                new BrokerQueueOwner(host, "test"), spec, options, new CrossLoopCallback<>(client.loop, reply)));
     }
 
     @ParameterizedTest

@@ -19,7 +19,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -237,7 +236,7 @@ public final class CatalogReplica implements PlacementView {
             return network.request(state.catalog().shard(), WRITE, CatalogJson.encode(proposed))
                     .handle((body, error) -> submit(() -> {
                         if (error != null) {
-                            throw new ShardRequestException(reasonOf(error));
+                            throw new ShardRequestException(ShardRequestException.reasonOf(error));
                         }
                         WriteResult result = CatalogJson.decode(body, WriteResult.class);
                         receive(result.catalog);
@@ -357,16 +356,11 @@ public final class CatalogReplica implements PlacementView {
 
     private void backOff(Throwable error) {
         LOG.debug("A step of the catalog failed", error);
-        failure = reasonOf(error);
+        failure = ShardRequestException.reasonOf(error);
         if (!backingOff) {
             backingOff = true;
             delayed.execute(() -> run(() -> backingOff = false));
         }
-    }
-
-    private static String reasonOf(Throwable error) {
-        Throwable cause = error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
-        return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
     }
 
     /** Takes every step that the current state allows. It runs after each event. */

@@ -77,7 +77,7 @@ final class PartitionDrain {
         var _ = ifNone(store.describeContents(partition.name), () -> leave(partition))
                 .whenCompleteAsync((found, error) -> {
                     obstacles.put(partition, error != null
-                            ? List.of(PartitionRequests.reasonOf(error))
+                            ? List.of(ShardRequestException.reasonOf(error))
                             : found.stream().limit(MAX_LISTED).toList());
                     delayed.execute(() -> executor.execute(() -> inspect(partition)));
                 }, executor);

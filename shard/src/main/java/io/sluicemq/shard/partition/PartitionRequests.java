@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
@@ -44,7 +43,7 @@ final class PartitionRequests {
                 : network.request(shard, service, body.getBytes(UTF_8)).thenApply(bytes -> new String(bytes, UTF_8));
         return response.handleAsync((text, error) -> {
             if (error != null) {
-                throw new ShardRequestException("shard " + shard + " (" + reasonOf(error) + ")");
+                throw new ShardRequestException("shard " + shard + " (" + ShardRequestException.reasonOf(error) + ")");
             }
             return text;
         }, executor);
@@ -62,10 +61,5 @@ final class PartitionRequests {
     static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
         return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
                 .thenApply(_ -> futures.stream().map(CompletableFuture::resultNow).toList());
-    }
-
-    static String reasonOf(Throwable error) {
-        Throwable cause = error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
-        return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
     }
 }

@@ -215,7 +215,7 @@ public final class PartitionedHosts {
                 .thenCompose(_ -> requests.sendAll(placement.shards(), APPLY, name).exceptionally(error -> {
                     throw new ShardRequestException(
                             "the change is committed, but is not in effect yet on "
-                                    + PartitionRequests.reasonOf(error));
+                                    + ShardRequestException.reasonOf(error));
                 }))
                 .thenApply(responses -> responses.stream().map(each -> CatalogJson.decode(
                         each.getBytes(StandardCharsets.UTF_8), PartitionDeclarations.Outcome.class)).toList())

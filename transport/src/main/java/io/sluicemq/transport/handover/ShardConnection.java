@@ -3,12 +3,11 @@ package io.sluicemq.transport.handover;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.shard.ShardDirectory.Location;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.transport.ConnectionHandover;
+import io.sluicemq.api.transport.LayeredConnection;
 import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.transport.ForwardingEngine;
@@ -18,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Stands between a socket and a protocol on a shard: it is the socket's engine and the protocol's transport. */
 @LoopOwned
-abstract class ShardConnection extends ForwardingEngine implements TransportConnection, ConnectionHandover {
+abstract class ShardConnection extends ForwardingEngine implements LayeredConnection, ConnectionHandover {
 
     final HandoverService service;
     final TransportConnection socket;
@@ -68,28 +67,8 @@ abstract class ShardConnection extends ForwardingEngine implements TransportConn
     }
 
     @Override
-    public Loop loop() {
-        return socket.loop();
-    }
-
-    @Override
     public ByteBuf out() {
         return socket.out();
-    }
-
-    @Override
-    public boolean isWritable() {
-        return socket.isWritable();
-    }
-
-    @Override
-    public boolean isReading() {
-        return socket.isReading();
-    }
-
-    @Override
-    public void onCommandsRead(int count) {
-        socket.onCommandsRead(count);
     }
 
     @Override
@@ -108,11 +87,6 @@ abstract class ShardConnection extends ForwardingEngine implements TransportConn
     }
 
     @Override
-    public void authenticated() {
-        socket.authenticated();
-    }
-
-    @Override
     public boolean deferLogin() {
         return socket.deferLogin();
     }
@@ -128,27 +102,12 @@ abstract class ShardConnection extends ForwardingEngine implements TransportConn
     }
 
     @Override
-    public long receivedBytes() {
-        return socket.receivedBytes();
-    }
-
-    @Override
-    public long sentBytes() {
-        return socket.sentBytes();
-    }
-
-    @Override
     public String name() {
         return socket.name();
     }
 
     @Override
-    public Authenticator.Peer peer() {
-        return socket.peer();
-    }
-
-    @Override
-    public EntryPoint entryPoint() {
-        return socket.entryPoint();
+    public TransportConnection socket() {
+        return socket;
     }
 }

@@ -6,11 +6,9 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.transport.LayeredConnection;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.api.transport.TransportConnection.EntryPoint;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * is text if it is valid UTF-8, because browsers close the socket on invalid text and old clients read only text.
  */
 @LoopOwned
-final class WebSocketConnection implements TransportConnection {
+final class WebSocketConnection implements LayeredConnection {
 
     // The first byte of a frame (RFC 6455 §5.2).
     static final int FINAL = 0x80;
@@ -171,43 +169,8 @@ final class WebSocketConnection implements TransportConnection {
     }
 
     @Override
-    public Loop loop() {
-        return socket.loop();
-    }
-
-    @Override
-    public boolean isWritable() {
-        return socket.isWritable();
-    }
-
-    @Override
     public void limitOutput(int bytes) {
         socket.limitOutput(bytes);
-    }
-
-    @Override
-    public boolean isReading() {
-        return socket.isReading();
-    }
-
-    @Override
-    public void onCommandsRead(int count) {
-        socket.onCommandsRead(count);
-    }
-
-    @Override
-    public void authenticated() {
-        socket.authenticated();
-    }
-
-    @Override
-    public long receivedBytes() {
-        return socket.receivedBytes();
-    }
-
-    @Override
-    public long sentBytes() {
-        return socket.sentBytes();
     }
 
     @Override
@@ -216,12 +179,7 @@ final class WebSocketConnection implements TransportConnection {
     }
 
     @Override
-    public Authenticator.Peer peer() {
-        return socket.peer();
-    }
-
-    @Override
-    public EntryPoint entryPoint() {
-        return socket.entryPoint();
+    public TransportConnection socket() {
+        return socket;
     }
 }

@@ -418,10 +418,6 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         }
     }
 
-    CommandQueue<QueuedFrame> commands() {
-        return commands;
-    }
-
     // ---- closing
 
     /** Closes the channel because of a client error (spec, channel.close). */

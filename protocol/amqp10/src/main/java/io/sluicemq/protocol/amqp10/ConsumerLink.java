@@ -110,12 +110,6 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         this.maxMessageBytes = attach.getMaxMessageSize() == null ? 0 : attach.getMaxMessageSize().longValue();
     }
 
-    /** Returns null before subscribing and after the broker cancels the consumer. */
-    @Nullable
-    ConsumerHandle consumer() {
-        return consumer;
-    }
-
     @Override
     String roleName() {
         return "consumer";

@@ -1,0 +1,57 @@
+package io.sluicemq.api.transport;
+
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+
+/** A connection on top of another one, whose event loop, peer and counters it shares. */
+@LoopOwned
+public interface LayeredConnection extends TransportConnection {
+
+    TransportConnection socket();
+
+    @Override
+    default Loop loop() {
+        return socket().loop();
+    }
+
+    @Override
+    default boolean isWritable() {
+        return socket().isWritable();
+    }
+
+    @Override
+    default boolean isReading() {
+        return socket().isReading();
+    }
+
+    @Override
+    default void onCommandsRead(int count) {
+        socket().onCommandsRead(count);
+    }
+
+    @Override
+    default void authenticated() {
+        socket().authenticated();
+    }
+
+    @Override
+    default long receivedBytes() {
+        return socket().receivedBytes();
+    }
+
+    @Override
+    default long sentBytes() {
+        return socket().sentBytes();
+    }
+
+    @Override
+    default Authenticator.Peer peer() {
+        return socket().peer();
+    }
+
+    @Override
+    default EntryPoint entryPoint() {
+        return socket().entryPoint();
+    }
+}
