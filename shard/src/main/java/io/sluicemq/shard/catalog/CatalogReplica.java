@@ -230,6 +230,8 @@ public final class CatalogReplica implements PlacementView {
         return submit(() -> {
             requireAvailable();
             Catalog proposed = change.apply(state.catalog());
+            proposed.placements().keySet().stream().filter(name -> !placements().containsKey(name))
+                    .forEach(this::requireDeletionApplied);
             if (state.holdsCatalog()) {
                 return CompletableFuture.completedFuture(write(proposed));
             }
@@ -285,6 +287,22 @@ public final class CatalogReplica implements PlacementView {
     private void requireAvailable() {
         if (unavailable() instanceof String reason) {
             throw new ShardRequestException(reason);
+        }
+    }
+
+    /**
+     * A shard that is cut off still serves a deleted virtual host, so a new one would give the name two holders. The
+     * catalog does not record the former holders, so every shard must report the deletion.
+     */
+    private void requireDeletionApplied(String virtualHost) {
+        if (!(state.catalog().deletions().get(virtualHost) instanceof Long deletion)) {
+            return;
+        }
+        for (String shard : state.catalog().memberNames()) {
+            if (!(statuses.get(shard) instanceof ShardStatus status) || status.applied().number() < deletion) {
+                throw new ShardRequestException("cannot create vhost '" + virtualHost + "' again until shard " + shard
+                        + " is connected and has applied its deletion; remove a lost shard from shards.members");
+            }
         }
     }
 

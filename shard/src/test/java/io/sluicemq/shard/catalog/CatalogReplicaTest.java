@@ -176,6 +176,25 @@ class CatalogReplicaTest {
         assertThat(at("b").state().missing()).containsExactly(HOST);
     }
 
+    @Test
+    void shouldNotCreateAVirtualHostAgainUntilItsFormerHolderHasDeletedIt() {
+        PlacementRequest onC = new PlacementRequest(List.of("c"), false);
+        Runnable create = () -> await(at("c").update(catalog -> catalog.place(HOST, onC, _ -> true)));
+        Backup ofB = snapshot("b");
+        nodes.get("b").diskFull = true;
+        await(at("a").update(catalog -> catalog.delete(HOST)));
+        assertThat(holders()).containsExactly("b");
+        assertThatThrownBy(create::run).hasMessageContaining("again until shard b");
+
+        stop("b");
+        assertThatThrownBy(create::run).hasMessageContaining("again until shard b");
+        await(at("c").update(catalog -> catalog.place("new", onC, _ -> true)));
+
+        start("b", ofB);
+        create.run();
+        assertThat(holders()).containsExactly("c");
+    }
+
     private Backup snapshot(String name) {
         return new Backup(at(name).state().text(), nodes.get(name).copies());
     }
