@@ -343,6 +343,7 @@ class ShardMoveTest {
 
         assertThat(shard("move wide b").err()).contains("it is partitioned");
         assertThat(shard("drain a --dry-run").out()).containsPattern("a +/ +b +1 ").containsPattern("a +other +c +0 ");
+        assertThat(shard("drain a --dry-run").err()).containsOnlyOnce("The partition of").contains("vhost 'wide'");
         succeed("drain a");
 
         shards.awaitConnected();

@@ -84,6 +84,8 @@ abstract class ShardMoveCommand extends BrokerCommand {
         JsonNode preview = api.post(path(), request.deepCopy().put("dry_run", true));
         List<JsonNode> moves = preview.has("moves") ? preview.path("moves").valueStream().toList() : List.of(preview);
         output.print(preview, JsonColumn.table(moves, output.isWide(), PREVIEW));
+        preview.path("partitions").forEach(each -> report(0, "The partition of vhost '" + each.asString()
+                + "' is removed after its messages have moved to the other partitions."));
         List<JsonNode> refused = moves.stream().filter(each -> each.hasNonNull("refusal")).toList();
         refused.forEach(each -> report(
                 FAILED,
