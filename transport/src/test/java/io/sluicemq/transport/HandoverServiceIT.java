@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Level;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
@@ -22,6 +23,7 @@ import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.transport.handover.HandoverService;
 import java.io.IOException;
 import java.net.Socket;
@@ -119,6 +121,16 @@ class HandoverServiceIT {
         b.secret = "another";
         assertThat(refusal()).contains("Unavailable", "shards.secret");
         assertThat(b.opened).isNotDone();
+    }
+
+    @Test
+    void shouldLogAWrongProofOnTheTarget() throws Exception {
+        StubShard c = new StubShard("c");
+        a.location = () -> new Location.Elsewhere("b", List.of(c.url(), b.url()));
+        try (LogCapture log = new LogCapture()) {
+            connect().close();
+            assertThat(log.messages(Level.WARN)).anyMatch(line -> line.contains("Refused a handover from " + HOST));
+        }
     }
 
     @ParameterizedTest

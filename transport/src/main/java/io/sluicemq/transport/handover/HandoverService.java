@@ -66,6 +66,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     private final List<Map<Long, RelayEnd>> relays = new ArrayList<>();
 
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private final LogRateLimiter wrongProofLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     /** The caller must register the service as a listener of {@code network}. */
     public HandoverService(List<Loop> loops, ShardDirectory directory, ShardNetwork network,
@@ -153,6 +154,12 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
                 }));
             });
         }
+    }
+
+    /** Has its own rate limit, so that an unauthenticated peer cannot suppress the other failures. */
+    void logWrongProof(String address, String reason) {
+        LogEvent.SHARD_UNAVAILABLE.log(
+                LOG, wrongProofLog, System.nanoTime(), "Refused a handover from {}: {}", address, reason);
     }
 
     void logFailure(String event, String reason) {

@@ -115,7 +115,9 @@ final class TargetConnection extends ShardConnection implements HandoverService.
             socket.authenticated();
             HandoverFrames.write(socket, HandoverFrames.PROOF, proof(false));
         } else {
-            reject("the URL leads to another shard, or the shards have different values of shards.secret");
+            String reason = "the URL leads to another shard, or the shards have different values of shards.secret";
+            service.logWrongProof(socket.peer().address(), reason);
+            reject(reason);
         }
     }
 
