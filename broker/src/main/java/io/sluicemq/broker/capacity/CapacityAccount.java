@@ -439,7 +439,11 @@ public final class CapacityAccount {
     }
 
     public void recordRejected() {
-        rejected.add(1);
+        recordRejected(1);
+    }
+
+    public void recordRejected(int count) {
+        rejected.add(count);
     }
 
     public long droppedMessages() {

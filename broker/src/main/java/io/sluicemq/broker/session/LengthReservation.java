@@ -49,6 +49,9 @@ final class LengthReservation {
         completion.addPending();
         loop.send(queue.loop(), () -> {
             BrokerError error = queue.isRemoved() ? null : queue.promise(messages);
+            if (error != null) {
+                queue.account().recordRejected();
+            }
             queue.loop().send(loop, () -> {
                 if (error == null) {
                     promised.add(queue);

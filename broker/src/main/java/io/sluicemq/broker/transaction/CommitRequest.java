@@ -328,6 +328,10 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             proxy.run(here.loop, () -> {
                 BrokerError error = proxy.queue().promise(messages);
                 if (error != null) {
+                    if (error instanceof BrokerError.LimitReached) {
+                        proxy.home().counters.add(Counter.REFUSED_BY_POLICY, messages.size());
+                        proxy.queue().account().recordRejected(messages.size());
+                    }
                     reservations.fail(proxy.home().loop, error);
                 } else {
                     proxy.home().loop.send(here.loop, () -> reserved.add(proxy));

@@ -30,6 +30,23 @@ class RemovalReasonTest {
     }
 
     @Test
+    void shouldCountTheMessagesOfARefusedCommit() {
+        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1));
+        TestClient client = broker.connect(0);
+        client.declaresDurable("q", Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+
+        assertThat(client.<Void>asks(reply -> {
+            var transaction = client.client.beginTransaction();
+            transaction.publish(TestBroker.persistent("", "q", "1"));
+            transaction.publish(TestBroker.persistent("", "q", "2"));
+            transaction.commit(reply);
+        }).error()).isNotNull();
+
+        assertThat(broker.queue("q").account().refusedMessages()).isEqualTo(2);
+        assertThat(broker.counters().get(Counter.REFUSED_BY_POLICY)).isEqualTo(2);
+    }
+
+    @Test
     void shouldCountRecoveredAndNewMessagesUnderTheReasonForWhichTheyLeft() {
         JournaledTestBroker first = JournaledTestBroker.open(new JournaledTestBroker.Setup(1));
         TestClient producer = first.connect(0);

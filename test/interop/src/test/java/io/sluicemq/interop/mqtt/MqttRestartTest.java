@@ -68,6 +68,7 @@ class MqttRestartTest {
             for (int reason : new int[] {0, 0, 0x97}) {
                 assertThat(publisher.expect(PUBREC).reason()).isEqualTo(reason);
             }
+            assertThat(broker.addressStates().stream().mapToLong(each -> each.refusedMessages()).sum()).isOne();
             assertThat(channel.queuePurge("other").getMessageCount()).isEqualTo(2);
             assertThat(channel.basicGet("limited", true).getBody()).isEqualTo(body);
             publisher.publish("t", 4, 9, "", "third".getBytes(UTF_8));
