@@ -110,7 +110,8 @@ class ShardSettingsTest {
         assertThatThrownBy(() -> users.revoke("ann", "/", "test")).hasMessageContainingAll("is committed", "shard c");
         eventually(() -> assertThat(ann.isOpen()).isFalse());
         assertThat(http("a", "DELETE", "/api/vhosts/old")).as("committed, but c has not deleted it").isEqualTo(503);
-        assertThat(http("a", "PUT", "/api/vhosts/old")).as("does not concern c").isEqualTo(201);
+        assertThat(http("a", "PUT", "/api/vhosts/old")).as("c may still serve it").isEqualTo(409);
+        assertThat(http("a", "PUT", "/api/vhosts/new")).as("does not concern c").isEqualTo(201);
 
         shards.stop("a");
         assertThatThrownBy(() -> shards.broker("b").users().remove("ann", "test"))
