@@ -51,7 +51,7 @@ class AuthorizationRulesTest {
     @Test
     void shouldNoticeATestOfANamePrefix() {
         assertThat(textTestsOf("io.sluicemq.broker.vhost.RecoveredOwnership"))
-                .anyMatch(name -> name.contains("isName"));
+                .anyMatch(name -> name.contains("SubscriptionQueueName.isDurable"));
     }
 
     @Test

@@ -4,6 +4,7 @@ import io.sluicemq.dist.Main;
 import io.sluicemq.testkit.AotCacheDirectory;
 import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
+import io.sluicemq.testkit.PagingFault;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -47,7 +48,8 @@ public final class BrokerJvm {
 
     /** Returns the command line of a {@link ProbedBroker}. A cache remains valid when a class path is extended. */
     static List<String> probedCommand(List<String> jvmOptions) throws IOException, InterruptedException {
-        String classPath = join(classPath()) + File.pathSeparator + Checkout.locationOf(ProbedBroker.class);
+        String classPath = join(classPath()) + File.pathSeparator + Checkout.locationOf(ProbedBroker.class)
+                + File.pathSeparator + Checkout.locationOf(PagingFault.class);
         return ChildJvm.command(options(cacheOptions(), jvmOptions), classPath, ProbedBroker.class);
     }
 
