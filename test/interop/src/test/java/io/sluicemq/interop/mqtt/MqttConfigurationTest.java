@@ -97,6 +97,7 @@ class MqttConfigurationTest {
     void shouldCapTheSessionExpiryAndDropQos0BeyondTheParkingLimit() throws IOException {
         SluiceMQ broker = start("""
                 mqtt: {max-session-expiry: 1s}
+                limits: {blocked-publish-disk: 16MiB}
                 address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]
                 """);
         RawMqttClient subscriber = dial(broker, 5);
