@@ -438,7 +438,26 @@ public final class RaftMember implements Closeable {
         try (highWater;
                 rollback) {
             interceptor.stop();
+            stopCacheEviction();
             server.close();
+        }
+    }
+
+    /**
+     * Ratis 3.3.0 joins this thread while it holds the log's write lock, which deadlocks if a new segment has just woken
+     * the thread. Ratis has no method that stops it earlier.
+     */
+    private void stopCacheEviction() {
+        String name = division.getMemberId() + "-cacheEviction-AwaitToRun";
+        for (Thread thread : Thread.getAllStackTraces().keySet()) {
+            if (thread.getName().equals(name)) {
+                thread.interrupt();
+                try {
+                    thread.join();
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                }
+            }
         }
     }
 }
