@@ -30,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Clients that know only shard {@code b}, while shard {@code a} holds {@code /} and {@code c} holds {@code tenant}. */
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD) // a client without a shard waits for ever
+@Tag("full")
 class HandoverClientsTest {
 
     private ShardedBrokers shards;
@@ -82,7 +83,6 @@ class HandoverClientsTest {
     }
 
     @Test
-    @Tag("full")
     void shouldLetAnOpenWireSocketLogInAgainOnlyOnItsShard() throws Exception {
         var connection = (ActiveMQConnection) new ActiveMQConnectionFactory(tcp()).createConnection("guest", "guest");
         shards.<AutoCloseable>closing(connection.getTransport()::stop);
@@ -97,7 +97,6 @@ class HandoverClientsTest {
     }
 
     @Test
-    @Tag("full")
     void shouldKeepTheTuningThatTheEntryShardHasOffered() throws Exception {
         shards.yaml += "\nlimits: {frame-max: 4KiB}";
         shards.restart("a");
@@ -108,7 +107,6 @@ class HandoverClientsTest {
     }
 
     @Test
-    @Tag("full")
     void shouldFailOverToTheHolderWhenTheEntryShardStops() throws Exception {
         List<Connection> connections = failoverClients(tcp() + ",tcp://127.0.0.1:" + shards.port("c"));
         shards.stop("b");
@@ -116,7 +114,6 @@ class HandoverClientsTest {
     }
 
     @Test
-    @Tag("full")
     void shouldSayWhyAndKeepReconnectingWhileTheHolderIsDown() throws Exception {
         shards.reload("a", shards.config("a").replace("']}", "'], client-urls: []}"));
         List<Connection> connections = failoverClients(tcp());
