@@ -75,7 +75,8 @@ public final class ShardBenchmark implements Callable<Integer> {
     private int seconds;
 
     @Option(names = "--warm-up", paramLabel = "N", defaultValue = "6",
-            description = "Rounds at full speed before the samples (default: ${DEFAULT-VALUE}).")
+            description = "Rounds at full speed before the samples; a paced load adds twice as many"
+                    + " (default: ${DEFAULT-VALUE}).")
     private int warmUp;
 
     @Option(names = "--rate", paramLabel = "N", defaultValue = "5000",
@@ -137,14 +138,17 @@ public final class ShardBenchmark implements Callable<Integer> {
     /** @param perSecond the rate of each producer; 0 for no limit */
     private void compare(int perSecond, List<Case> cases) throws Exception {
         Map<Case, List<Sample>> samples = new LinkedHashMap<>();
-        for (int round = -warmUp; round < rounds; round++) {
+        for (int i = 0; i < warmUp * cases.size(); i++) {
+            // The last case of partitions runs on all shards, whose compilers need the time.
+            measure(perSecond == 0 ? cases.get(i % cases.size()) : cases.getLast(), 0);
+        }
+        // A paced load has smaller batches, so other code becomes hot and is compiled.
+        for (int i = 0; perSecond > 0 && i < 2 * warmUp * cases.size(); i++) {
+            measure(cases.getLast(), perSecond);
+        }
+        for (int round = 0; round < rounds; round++) {
             for (Case each : cases) {
-                // The last case runs on all shards, whose compilers need the time.
-                Sample sample =
-                        round >= 0 ? measure(each, perSecond) : measure(perSecond == 0 ? each : cases.getLast(), 0);
-                if (round >= 0) {
-                    samples.computeIfAbsent(each, _ -> new ArrayList<>()).add(sample);
-                }
+                samples.computeIfAbsent(each, _ -> new ArrayList<>()).add(measure(each, perSecond));
             }
         }
         results.table("Case", "Messages per second", "CPU per message, us", "Relative", "Limit", "Samples, us");
