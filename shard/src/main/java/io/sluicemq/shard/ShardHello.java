@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What two shards compare before they connect.
+ * The state that two shards compare before they connect.
  *
  * @param catalogId empty until the shard has joined; its list is then that of its configuration
  * @param unplaced the virtual hosts that the shard has from its time as a single broker or cluster

@@ -1,7 +1,7 @@
 package io.sluicemq.api.placement;
 
 /**
- * What a broker's journal records about its copy of a virtual host. The broker does not interpret the numbers.
+ * The journaled state of a broker's copy of a virtual host. The broker does not interpret the numbers.
  *
  * @param epoch the placement epoch; 0 if the virtual host has never been placed
  * @param move the move for which the copy was frozen or imported; 0 for an active copy

@@ -3,7 +3,7 @@ package io.sluicemq.api.topology;
 import java.util.Set;
 
 /**
- * What a queue is for, and which rules therefore apply to it. The code that creates a queue assigns its role, which never
+ * A queue's purpose, and the rules that therefore apply to it. The code that creates a queue assigns its role, which never
  * changes. Who may read the queue is a matter of its {@link Ownership}.
  */
 public enum QueueRole {

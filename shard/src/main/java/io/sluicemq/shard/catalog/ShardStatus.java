@@ -7,7 +7,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a shard tells all others whenever it changes.
+ * The state that a shard sends to all others whenever it changes.
  *
  * @param catalogId empty until the shard has joined
  * @param stored the revision of its copy of the catalog

@@ -10,7 +10,7 @@ import io.sluicemq.transport.RelayHeader;
 import java.util.List;
 
 /**
- * What the target shard needs to continue a client's handshake.
+ * The state that the target shard needs to continue a client's handshake.
  *
  * @param user the {@linkplain UserPrincipal#id ID} of the authenticated user
  * @param mechanism the SASL mechanism with which to verify {@code response} again; empty for a local user

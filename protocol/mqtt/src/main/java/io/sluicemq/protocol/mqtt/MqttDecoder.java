@@ -41,7 +41,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
     private String lastTopic = "";
     private String lastKey = "";
     private Packet.@Nullable Publish incomplete;
-    /** What remains of the payload of a refused PUBLISH. */
+    /** The remaining payload of a refused PUBLISH. */
     private int skippedBytes;
 
     @SuppressWarnings("this-escape") // the assembler only stores the reference

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What an operator does with a partitioned virtual host: declarations, drains, links and backups. */
+/** Admin operations on a partitioned virtual host: declarations, drains, links and backups. */
 @Tag("full")
 class PartitionedHostTest {
 
