@@ -11,6 +11,7 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
@@ -61,6 +62,7 @@ final class BrokerRuntime {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
+    private final ResourceRegistry resources = new ResourceRegistry();
     private final ManagementEndpoints management;
     private @Nullable DataDirectory data;
 
@@ -293,6 +295,11 @@ final class BrokerRuntime {
             LOG.debug("Cannot read the file permissions of {}: {}", file, e.toString());
             return false;
         }
+    }
+
+    /** The resources that belong to the process. Each engine has its own registry for the others. */
+    ResourceRegistry resources() {
+        return resources;
     }
 
     ServerConfig config() {

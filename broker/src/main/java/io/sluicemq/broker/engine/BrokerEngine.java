@@ -26,6 +26,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
@@ -387,6 +388,11 @@ public final class BrokerEngine implements BridgeBroker {
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
     public SharedBudget topologyMemory() {
         return contexts[0].memory.budget().of(Budget.TOPOLOGY);
+    }
+
+    /** The resources that belong to this engine. */
+    public ResourceRegistry resources() {
+        return contexts[0].memory.budget().resources();
     }
 
     @Override

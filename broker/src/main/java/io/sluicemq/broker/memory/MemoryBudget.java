@@ -10,6 +10,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
@@ -58,6 +59,7 @@ public final class MemoryBudget {
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
     private final Map<Budget, SharedBudget> shared = new EnumMap<>(Budget.class);
+    private final ResourceRegistry resources = new ResourceRegistry();
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private final UnackedEntryBudget unackedEntries = new UnackedEntryBudget();
@@ -97,6 +99,11 @@ public final class MemoryBudget {
             unsent = new UnsentMessageBudget(loops.getLast(), counters);
         }
         return loops.getLast();
+    }
+
+    /** The resources that belong to this engine. May be called from any thread. */
+    public ResourceRegistry resources() {
+        return resources;
     }
 
     public UnsentMessageBudget unsent() {
