@@ -29,10 +29,11 @@ public interface MoveAdmin {
             String reason) {}
 
     /**
+     * @param requested false if no drain was started, or if it was cancelled
      * @param remaining what the shard still holds, as phrases; empty if it can be removed
      * @param blocked whether only virtual hosts remain that the drain will not move until it is started again
      */
-    record DrainStatus(List<String> remaining, boolean blocked) {}
+    record DrainStatus(boolean requested, List<String> remaining, boolean blocked) {}
 
     CompletableFuture<Preview> previewMove(String virtualHost, String target, boolean discardNonPersistent);
 
@@ -50,7 +51,6 @@ public interface MoveAdmin {
     /** Starts a drain, or makes it try its failed moves again. It is refused if any of its moves is. */
     CompletableFuture<List<Preview>> startDrain(String shard, boolean discardNonPersistent);
 
-    /** Fails unless the shard is draining. */
     CompletableFuture<DrainStatus> drainStatus(String shard);
 
     /** Lets the shard take virtual hosts again. A move that has begun continues. */

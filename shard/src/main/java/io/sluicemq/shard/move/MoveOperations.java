@@ -185,7 +185,7 @@ public final class MoveOperations implements MoveAdmin {
     public CompletableFuture<DrainStatus> drainStatus(String shard) {
         return catalog().thenCompose(catalog -> {
             if (!catalog.member(shard).draining()) {
-                throw new ShardRequestException("shard " + shard + " is not draining");
+                return completedFuture(new DrainStatus(false, List.of(), false));
             }
             List<String> names = catalog.virtualHostsOn(shard);
             List<Placement> placements = names.stream().map(name -> MoveRules.placement(catalog, name)).toList();
@@ -206,7 +206,7 @@ public final class MoveOperations implements MoveAdmin {
                 if (!remaining.isEmpty() && replica.unavailable() instanceof String reason) {
                     remaining.add(reason);
                 }
-                return new DrainStatus(remaining,
+                return new DrainStatus(true, remaining,
                         !names.isEmpty() && placements.stream().allMatch(MoveOperations::isLeftBehind));
             });
         });

@@ -155,8 +155,9 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private ApiResponse drainStatus(ApiRequest call) {
         MoveAdmin.DrainStatus status = await(call, moves -> moves.drainStatus(shard(call)));
+        String state = status.remaining().isEmpty() ? "drained" : status.blocked() ? "blocked" : "draining";
         return ApiResponse.of(ApiJson.object()
-                .put("state", status.remaining().isEmpty() ? "drained" : status.blocked() ? "blocked" : "draining")
+                .put("state", status.requested() ? state : "none")
                 .set("remaining", ApiJson.value(status.remaining())));
     }
 

@@ -16,7 +16,8 @@ export async function loadMoves(shards, signal) {
         api.get('/api/shards/moves', signal),
         ...draining.map(async ({name}) => ({name, ...await api.get(api.path('shards', name, 'drain'), signal)})),
     ]);
-    return {moves, drains};
+    // A drain can be cancelled between the two requests.
+    return {moves, drains: drains.filter(each => each.state !== 'none')};
 }
 
 const describe = each => `${each.vhost} moves to shard ${each.target} with ${f.plural(each.messages, 'message')} (${f.bytes(each.bytes)}), `

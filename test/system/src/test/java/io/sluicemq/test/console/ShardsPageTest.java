@@ -72,18 +72,21 @@ class ShardsPageTest {
                 .formatted(ports[0], ports[1]);
         try (SluiceMQ b = start("b", ports[1], members); SluiceMQ a = start("a", ports[0], members)) {
             until(() -> a.shardAdmin().orElseThrow().view().refusal("/") == null);
+            until(() -> a.shardAdmin().orElseThrow().moves().previewMove("/", "b", false).get().refusal() == null);
             browser.open(a.httpUri().orElseThrow() + "#/shards");
             use("document.querySelector('[name=name]')", "focus()");
             browser.type("guest" + Keys.TAB + "guest" + Keys.ENTER);
 
             previewAndStart("Move virtual host…", "to", "/ moves to shard b with 0 messages");
             until(() -> b.shardAdmin().orElseThrow().view().refusal("/") == null);
+            until(() -> a.shardAdmin().orElseThrow().moves().previewMove("/", "a", false).get().refusal() == null);
             previewAndStart("Drain shard…", "shard", "/ moves to shard a");
             until(() -> browser.text().contains("drained"));
             use("document.querySelector('[aria-label^=\"Stop the drain\"]')", "click()");
             click("Stop");
 
             until(() -> !browser.text().contains("drained"));
+            assertThat(a.shardAdmin().orElseThrow().moves().drainStatus("b").get().requested()).isFalse();
             assertThat(browser.drainErrors()).isEmpty();
         }
     }

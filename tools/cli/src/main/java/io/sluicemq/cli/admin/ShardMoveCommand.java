@@ -221,6 +221,7 @@ abstract class ShardMoveCommand extends BrokerCommand {
                 case "drained" ->
                     new Progress("Shard " + shard + " is drained. Remove it from shards.members, reload"
                             + " the catalog shard, and then stop shard " + shard + ".", 0);
+                case "none" -> new Progress("The drain of shard " + shard + " was cancelled.", FAILED);
                 case "blocked" -> new Progress("The drain of shard " + shard + " is blocked: " + remaining, FAILED);
                 default -> new Progress(remaining, null);
             };
