@@ -76,9 +76,13 @@ final class FullSubscriptions {
 
     /** Otherwise the account's policy applies to the link, so that no sender can make the excess grow. */
     boolean mayOverdraw(CapacityAccount full, Message message) {
+        return mayOverdraw(full, message.sizeBytes(), maxExcessMessages);
+    }
+
+    static boolean mayOverdraw(CapacityAccount full, int sizeBytes, long maxExcessMessages) {
         return full.kind() != CapacityAccount.Kind.VIRTUAL_HOST
                 && !(full.parent() instanceof CapacityAccount parent && parent.isExceeded())
-                && full.canEverFit(message.sizeBytes(), 1)
+                && full.canEverFit(sizeBytes, 1)
                 && !full.isExceededBy(MAX_EXCESS_BYTES, maxExcessMessages);
     }
 
