@@ -12,6 +12,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
@@ -37,6 +38,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -300,6 +302,13 @@ final class BrokerRuntime {
     /** The resources that belong to the process. Each engine has its own registry for the others. */
     ResourceRegistry resources() {
         return resources;
+    }
+
+    List<ResourceUsage> resourceUsage() {
+        List<ResourceUsage> all = new ArrayList<>(resources.usage());
+        serving().ifPresent(current -> all.addAll(current.engine().resources().usage()));
+        all.sort(Comparator.comparing(ResourceUsage::resource));
+        return all;
     }
 
     ServerConfig config() {

@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.base.HistogramData;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
@@ -141,17 +140,6 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
                 account -> AccountSample.of(account, host.home().loop.nanoTime()).orElse(null));
     }
 
-    private List<MetricsSnapshot.ShareMetrics> shares() {
-        List<MetricsSnapshot.ShareMetrics> all = new ArrayList<>();
-        for (VirtualHost host : hosts) {
-            for (Budget budget : Budget.values()) {
-                Share share = host.shares().of(budget);
-                all.add(new MetricsSnapshot.ShareMetrics(host.name(), budget.label(), share.used(), share.limit()));
-            }
-        }
-        return all;
-    }
-
     private MetricsSnapshot sum(
             List<LoopSample> loops, Optional<ResourceAlarmView> alarm, List<QueueView> queues,
             List<AddressMetrics> addresses) {
@@ -172,7 +160,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
                 counters.values(), counters.removals(), memory.budgetBytes(), memory.transactionBytes().sum(),
                 memory.of(Budget.DUPLICATE_IDS).used() + memory.of(Budget.PRODUCER_SEQUENCES).used(),
                 memory.of(Budget.TOPOLOGY).used(), memory.of(Budget.TOPOLOGY).limit(),
-                memory.of(Budget.CONNECTIONS).used(), memory.of(Budget.CONNECTIONS).limit(), shares(),
+                memory.of(Budget.CONNECTIONS).used(), memory.of(Budget.CONNECTIONS).limit(),
                 alarm,
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow, confirmNanos, blockedNanos,

@@ -13,6 +13,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
@@ -116,6 +117,11 @@ public final class Queue {
 
     public @Nullable ConnectionIdentity owner() {
         return parts.owner;
+    }
+
+    /** Returns this queue as a holder of resources, below the user who declared it. May be called on any loop. */
+    public Holder holder() {
+        return definition.holder();
     }
 
     public Loop loop() {

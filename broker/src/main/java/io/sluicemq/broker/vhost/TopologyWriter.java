@@ -15,6 +15,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -469,7 +470,8 @@ public final class TopologyWriter {
         long id = host.newQueueId();
         boolean durable = options.durable() && !owned;
         CapacityAccount account = host.newAccount(spec, context.loop);
-        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
+        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account,
+                holderOf(user.id(), spec)),
                 host.queueHost(context.loop.index()));
         queue.configure(host.settings());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
@@ -541,6 +543,10 @@ public final class TopologyWriter {
                 proxy.ownership());
     }
 
+    private Holder holderOf(@Nullable String user, QueueSpec queue) {
+        return host.holder().user(user == null ? "" : user).address(queue.name());
+    }
+
     private LoopContext nextContext() {
         LoopContext context = contexts[nextLoop];
         nextLoop = (nextLoop + 1) % contexts.length;
@@ -551,7 +557,8 @@ public final class TopologyWriter {
         LoopContext context = nextContext();
         QueueOptions options = each.optionsWith(host.filters());
         CapacityAccount account = host.newAccount(each.spec(), context.loop);
-        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account),
+        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account,
+                holderOf(each.declaredBy(), each.spec())),
                 host.queueHost(context.loop.index()));
         queue.configure(host.settings());
         return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));

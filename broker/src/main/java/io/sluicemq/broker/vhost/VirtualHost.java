@@ -12,6 +12,7 @@ import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -54,6 +55,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class VirtualHost implements RoutingView {
 
+    private final Holder holder;
     private final HostShares shares;
     private final String name;
     private final String nodeId;
@@ -110,6 +112,7 @@ public final class VirtualHost implements RoutingView {
         this.shares = new HostShares(home.memory.budget());
         this.queuesByUser = queuesByUser;
         this.name = placed.host();
+        this.holder = Holder.virtualHost(name);
         this.placement = new HostPlacement(this, contexts, placed);
         this.nodeId = HostPlacement.publicId(placed.secret()) + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
@@ -169,6 +172,11 @@ public final class VirtualHost implements RoutingView {
 
     public HostShares shares() {
         return shares;
+    }
+
+    /** The parent of all holders of resources in this virtual host. */
+    public Holder holder() {
+        return holder;
     }
 
     public ResourceQuotas usage() {

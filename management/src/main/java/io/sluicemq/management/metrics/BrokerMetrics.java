@@ -39,7 +39,8 @@ final class BrokerMetrics {
 
     static final List<MetricDefinition> ALL = Stream.of(
             counters(), broker(), messages(), producers(), memory(), clients(), loops(), journal(), queues(),
-            addresses(), policies(), BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
+            addresses(), policies(), ResourceMetrics.ALL, BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream)
+            .toList();
 
     private BrokerMetrics() {}
 
@@ -137,18 +138,6 @@ final class BrokerMetrics {
                         single(data -> data.broker().topologyBytes())),
                 gauge("sluicemq_topology_limit_bytes", "Memory limit for queues, exchanges and bindings.",
                         single(data -> data.broker().topologyLimitBytes())),
-                gauge("sluicemq_vhost_share_used_bytes",
-                        "A virtual host's usage of a broker-wide budget: `topology`, `connections`, `xa`,"
-                                + " `transactions`, `unacknowledged`, `duplicate-ids`, `producer-sequences`,"
-                                + " `blocked-publishes` or `conversions`.",
-                        (data, points) -> data.broker().shares()
-                                .forEach(each -> points.add(each.usedBytes(), each.virtualHost(), each.budget())))
-                        .by("vhost", "budget"),
-                gauge("sluicemq_vhost_share_limit_bytes",
-                        "The usage of a budget that a virtual host can reach, given what the others use.",
-                        (data, points) -> data.broker().shares()
-                                .forEach(each -> points.add(each.limitBytes(), each.virtualHost(), each.budget())))
-                        .by("vhost", "budget"),
                 gauge("sluicemq_duplicate_id_bytes", "Estimated memory used by recent duplicate IDs.",
                         single(data -> data.broker().duplicateIdBytes())),
                 gauge("sluicemq_connection_memory_used_bytes",
