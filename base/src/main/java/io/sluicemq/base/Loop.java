@@ -38,7 +38,7 @@ public interface Loop {
     /** Monotonic time in nanoseconds, comparable across loops of one process. */
     long nanoTime();
 
-    /** Wall-clock time in milliseconds since 1970-01-01 UTC. */
+    /** Wall-clock time in milliseconds since 1970-01-01 UTC. It can jump; see {@link SteadyClock}. */
     long currentTimeMillis();
 
     /** Throws {@link IllegalStateException} unless the caller runs on this loop. */

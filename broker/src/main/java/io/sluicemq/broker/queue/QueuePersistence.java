@@ -49,6 +49,7 @@ public final class QueuePersistence {
         queue.loop().assertCurrent();
         assert queue.ready.size() == 0 : "a message was enqueued before recovery";
         queue.enqueueHandler.awaitsFirstConsumer = false;
+        queue.restoreClock(messages.clockOffsetMillis(queue.loop().currentTimeMillis()));
         queue.journaled.restore(messages);
         queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();
@@ -135,6 +136,7 @@ public final class QueuePersistence {
         queue.loop().assertCurrent();
         return queue.durable && (!queue.isRemoved() || hasJournaledDeadLetters())
                 ? QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
+.withClock(queue.clock(), queue.pending.hasExpiring())
                 : null;
     }
 

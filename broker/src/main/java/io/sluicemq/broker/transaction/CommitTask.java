@@ -106,7 +106,7 @@ final class CommitTask implements Runnable {
 
     @Override
     public void run() {
-        if (onAdmitted == null && here.loop.currentTimeMillis() - recordMillis > MAX_RECORD_AGE_MILLIS) {
+        if (onAdmitted == null && Math.abs(here.loop.currentTimeMillis() - recordMillis) > MAX_RECORD_AGE_MILLIS) {
             recordMillis = here.loop.currentTimeMillis();
             next = 0;
             published = new CommitRecord.Publishes();

@@ -37,6 +37,8 @@ public final class ClientSession {
     ClientSessionRegistry.@Nullable Request holder;
     ClientSessionRegistry.@Nullable Request successor;
     Loop.@Nullable Timer timer;
+    /** When its last connection ended, on the monotonic clock; 0 until its timer is first set. */
+    long closedNanos;
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
     private final Share memory;

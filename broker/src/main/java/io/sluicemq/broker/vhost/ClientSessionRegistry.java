@@ -57,7 +57,7 @@ public final class ClientSessionRegistry {
     }
 
     private static final int MAX_EVICTIONS = 256;
-    private static final long EVICTION_BACKOFF_MILLIS = 1000;
+    private static final long EVICTION_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final VirtualHost host;
     private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
@@ -65,7 +65,7 @@ public final class ClientSessionRegistry {
     private final Map<String, Integer> members = new HashMap<>();
 
     private @Nullable WillSink wills;
-    private long nextEvictionMillis;
+    private long nextEvictionNanos = Long.MIN_VALUE;
 
     ClientSessionRegistry(VirtualHost host) {
         this.host = host;
@@ -134,7 +134,7 @@ public final class ClientSessionRegistry {
      */
     private void evictEmptySessions() {
         if (memory().used() < memory().limit() - memory().limit() / 4
-                || loop().currentTimeMillis() < nextEvictionMillis) {
+                || loop().nanoTime() < nextEvictionNanos) {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
@@ -143,7 +143,7 @@ public final class ClientSessionRegistry {
                 .toList();
         empty.forEach(this::end);
         host.home().counters.add(Counter.EXPIRED_SESSIONS, empty.size());
-        nextEvictionMillis = empty.isEmpty() ? loop().currentTimeMillis() + EVICTION_BACKOFF_MILLIS : 0;
+        nextEvictionNanos = loop().nanoTime() + (empty.isEmpty() ? EVICTION_BACKOFF_NANOS : 0);
     }
 
     private void create(Request request, String user, boolean replaces) {
@@ -194,7 +194,11 @@ public final class ClientSessionRegistry {
         boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
         long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
         if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
-            long remaining = Math.max(0, state.closedMillis() + millis - loop().currentTimeMillis());
+            if (session.closedNanos == 0) {
+                long closedFor = Math.max(0, loop().currentTimeMillis() - state.closedMillis());
+                session.closedNanos = loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor);
+            }
+            long remaining = Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
             session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (host.placement().isFrozen()) {
                     session.timer = null;
@@ -221,6 +225,7 @@ public final class ClientSessionRegistry {
         if (ends) {
             end(session);
         } else {
+            session.closedNanos = 0;
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,

@@ -54,6 +54,7 @@ public final class QueueSections {
         section.getLong();
         copy.put(kind).putLong(queueId);
         switch (kind) {
+            case QueueSnapshot.CLOCK -> copy.put(section);
             case QueueSnapshot.HEAD -> relocateHead(section, positions, copy);
             case QueueSnapshot.ENTRIES -> relocateEntries(section, positions, copy, out);
             case QueueSnapshot.SCHEDULED -> {

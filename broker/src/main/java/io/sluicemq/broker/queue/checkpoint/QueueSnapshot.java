@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.checkpoint;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -21,12 +22,13 @@ import org.jspecify.annotations.Nullable;
  * A point-in-time view of a queue's journaled messages, encoded as checkpoint sections on the queue's loop.
  *
  * <pre>
- *  section   = head | entries | scheduled | older
+ *  section   = head | clock | entries | scheduled | older
  *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
  *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
+ *  clock     = 40 (u8) queue id (i64) time (i64) offset from the wall clock (i64)    of the queue's {@link SteadyClock}
  *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
  *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
- *              body bytes (i32) expires at (i64) not before (i64) }    epoch milliseconds; unordered
+ *              body bytes (i32) expires at (i64) not before (i64) }    on the queue's clock; unordered
  *  older     = 2 (u8) queue id (i64) level (u16) a block in the older encoding, which is still read
  * </pre>
  *
@@ -38,6 +40,7 @@ public final class QueueSnapshot {
     static final int ENTRIES_WITHOUT_HEADERS = 2;
     static final int ENTRIES = 6;
     static final int SCHEDULED = 7;
+    static final int CLOCK = 40;
 
     /** Sorts pending dead letters before ready messages, in order of removal. */
     private static final long BEFORE_ALL = -1;
@@ -77,6 +80,7 @@ public final class QueueSnapshot {
     /** Not copied: a position updated by compaction is equally valid. */
     private final List<ScheduledMessage> scheduled;
 
+    private @Nullable SteadyClock unwrittenClock;
     private boolean headWritten;
     private int level;
     private int nextScheduled;
@@ -152,8 +156,19 @@ public final class QueueSnapshot {
         }
     }
 
+    /** Includes the queue's clock, which a queue needs only if it has deadlines or its clock has an offset. */
+    public QueueSnapshot withClock(SteadyClock clock, boolean hasExpiring) {
+        unwrittenClock = hasExpiring || !scheduled.isEmpty() || clock.offsetMillis() != 0 ? clock : null;
+        return this;
+    }
+
     /** Writes the next section into a buffer that fits at least one entry; returns whether more remain. */
     public boolean encodeNext(ByteBuffer out) {
+        if (unwrittenClock instanceof SteadyClock clock) {
+            out.put((byte) CLOCK).putLong(id).putLong(clock.millis()).putLong(clock.offsetMillis());
+            unwrittenClock = null;
+            return true;
+        }
         if (!headWritten || failed.hasNext()) {
             encodeHead(out);
             headWritten = true;

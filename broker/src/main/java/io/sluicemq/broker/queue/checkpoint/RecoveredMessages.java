@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -45,6 +46,9 @@ public final class RecoveredMessages {
     private final RecoveredHolds holds = new RecoveredHolds();
     private boolean queueDeleted;
     private boolean paused;
+    private long clockOffsetMillis;
+    /** The time of the checkpoint or of the last replayed message, on the queue's clock. */
+    private long lastClockMillis;
 
     /** A message that had left the queue but had not reached its dead-letter target. */
     public record RecoveredDeadLetter(ScheduledMessage entry, DeadLetterMark mark) {}
@@ -59,14 +63,21 @@ public final class RecoveredMessages {
     public void onPublished(
             long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
-        long expiresAt = QueueEntry.expiresAt(publishedMillis, notBeforeMillis, ttlMillis, options.messageTtlMillis());
+        lastClockMillis = publishedMillis + clockOffsetMillis;
+        long dueAt = SteadyClock.shift(notBeforeMillis, clockOffsetMillis);
+        long expiresAt = QueueEntry.expiresAt(lastClockMillis, dueAt, ttlMillis, options.messageTtlMillis());
         int level = options.levelOf(priority);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(
-                    level, position, share, headerBytes, bodyBytes, expiresAt, notBeforeMillis, null, null));
+                    level, position, share, headerBytes, bodyBytes, expiresAt, dueAt, null, null));
         } else {
             add(level, position, share, headerBytes, bodyBytes, expiresAt);
         }
+    }
+
+    /** Returns the offset of the queue's clock. The wall clock measures the downtime, which is never negative. */
+    public long clockOffsetMillis(long nowEpochMillis) {
+        return Math.max(clockOffsetMillis, lastClockMillis - nowEpochMillis);
     }
 
     /** Marks a message that may be in the checkpoint although a later record publishes it. */
@@ -133,6 +144,7 @@ public final class RecoveredMessages {
     public static boolean isSection(ByteBuffer piece) {
         int kind = piece.get(piece.position());
         return kind == QueueSnapshot.HEAD
+                || kind == QueueSnapshot.CLOCK
                 || kind == QueueSnapshot.ENTRIES
                 || kind == QueueSnapshot.ENTRIES_WITHOUT_HEADERS
                 || kind == QueueSnapshot.SCHEDULED;
@@ -142,6 +154,11 @@ public final class RecoveredMessages {
     public void restore(ByteBuffer section, long checkpoint) throws MalformedRecordException {
         int kind = section.get();
         section.getLong();
+        if (kind == QueueSnapshot.CLOCK) {
+            lastClockMillis = section.getLong();
+            clockOffsetMillis = section.getLong();
+            return;
+        }
         if (kind == QueueSnapshot.HEAD) {
             onDelivered(section.getLong());
             for (int remaining = section.getInt(); remaining > 0; remaining--) {

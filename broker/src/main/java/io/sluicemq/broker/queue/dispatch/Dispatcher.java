@@ -205,7 +205,7 @@ public final class Dispatcher {
     }
 
     boolean isExpired(QueueEntry entry) {
-        return entry.waited && entry.expiresAtMillis <= queue.loop().currentTimeMillis();
+        return entry.waited && entry.expiresAtMillis <= queue.clock().millis();
     }
 
     private void requestCredit() {
@@ -299,7 +299,7 @@ public final class Dispatcher {
     public boolean tryDispatchDirectly(
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
         if (!queue.consumers.hasFiltering() || queue.groups.anyReady() && queue.consumers.hasUnfiltered()
-                || waited && expiresAt <= queue.loop().currentTimeMillis()
+                || waited && expiresAt <= queue.clock().millis()
                 || queue.options().lastValueKey() != null
                 || dispatching || queue.dequeue.isDeadLetterBacklogFull()
                 || queue.ready.resident() == 0 && !queue.ready.hasPaged(level)) {

@@ -94,7 +94,7 @@ public final class RedeliveryScheduler {
         long waitNanos = TimeUnit.MILLISECONDS.toNanos(delayMillis) - (now - failedAtNanos);
         if (entry.expiresAtMillis != QueueEntry.NEVER) {
             // The extra millisecond covers rounding, so that the message has expired when it is requeued.
-            long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.loop().currentTimeMillis()) + 1;
+            long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.clock().millis()) + 1;
             waitNanos = Math.min(waitNanos, TimeUnit.MILLISECONDS.toNanos(ttlMillis));
         }
         requireNonNull(heap).add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));

@@ -78,8 +78,10 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
 
     @Override
     public void onMessage(Message message) {
+        // The timestamp may precede or follow a step of the wall clock. The expiry timer is exact in either case.
+        long now = Math.min(queue.loop().currentTimeMillis(), queue.clock().millis());
         boolean expired = message.ttlMillis() != Message.NO_TTL
-                && message.publishedMillis() + message.ttlMillis() <= queue.loop().currentTimeMillis();
+                && message.publishedMillis() + message.ttlMillis() <= now;
         if (!expired && message.bodyBytes() > 0 && (!(message.chunks() instanceof ChunkedBody body) || body.retain())) {
             messages.add(message);
         }

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * due time and arrival. A journaled message is reduced to an index entry; a transient one is paged out only if message
  * memory is more than half full when it arrives, or is exhausted later.
  *
- * <p>One timer runs while messages are scheduled, for at most a minute, so that clock changes are noticed.
+ * <p>One timer runs while messages are scheduled, for at most a minute. Due times are on the queue's clock.
  */
 @LoopOwned
 public final class ScheduledDeliveryHandler {
@@ -96,7 +96,7 @@ public final class ScheduledDeliveryHandler {
         }
         add(new ScheduledMessage(
                 level, location, bytes, message.header().length, message.bodyBytes(), expiresAtMillis,
-                message.notBeforeMillis(), inMemory ? message : null, message.charge()));
+                queue.clock().fromWall(message.notBeforeMillis()), inMemory ? message : null, message.charge()));
         startTimer();
         if (needsPageOut()) {
             queue.journal.requestPageOut();
@@ -226,7 +226,7 @@ public final class ScheduledDeliveryHandler {
             return;
         }
         stopTimer();
-        long now = queue.loop().currentTimeMillis();
+        long now = queue.clock().millis();
         long wait = Math.clamp(first.dueAtMillis() - now, 0, MAX_TIMER_MILLIS);
         timerMillis = now + wait;
         timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
@@ -246,7 +246,7 @@ public final class ScheduledDeliveryHandler {
         if (queue.isFrozen()) {
             return;
         }
-        release(MAX_DUE_PER_ITERATION, queue.loop().currentTimeMillis());
+        release(MAX_DUE_PER_ITERATION, queue.clock().millis());
     }
 
     /** Makes messages ready before their time, so that a draining shard can move them to another one. */

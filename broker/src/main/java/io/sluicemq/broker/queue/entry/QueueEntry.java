@@ -163,7 +163,7 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     /**
-     * Returns a message's expiry in epoch milliseconds, or {@link #NEVER}. Its own time-to-live starts when it arrives,
+     * Returns a message's expiry on the queue's clock, or {@link #NEVER}. Its own time-to-live starts when it arrives,
      * and that of the queue when it becomes deliverable. A negative time-to-live means none.
      */
     public static long expiresAt(long arrivalMillis, long notBeforeMillis, long ownTtlMillis, long queueTtlMillis) {
@@ -295,7 +295,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public long expiresAtMillis() {
-        return expiresAtMillis;
+        return owner().clock().toWall(expiresAtMillis);
     }
 
     @Override

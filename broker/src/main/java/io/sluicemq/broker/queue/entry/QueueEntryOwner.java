@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;
@@ -22,6 +23,9 @@ public interface QueueEntryOwner {
     QueueOptions options();
 
     Loop loop();
+
+    /** Returns the clock of the expiry and due times of its entries. */
+    SteadyClock clock();
 
     /** Returns the account in which publishers reserve capacity before they enqueue. */
     CapacityAccount account();

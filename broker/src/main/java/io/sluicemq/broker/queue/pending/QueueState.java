@@ -8,6 +8,7 @@ import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.TopicRing;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -71,6 +72,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     private final QueueRole role;
     private final Loop loop;
     private final CapacityAccount account;
+    private SteadyClock clock;
 
     @SuppressWarnings("this-escape") // the two parts read only fields that are already set
     protected QueueState(
@@ -83,6 +85,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.account = definition.account();
         this.options = new SnapshotRef<>(definition.options());
         this.loop = services.loop();
+        this.clock = new SteadyClock(loop);
         this.memory = services.memory();
         this.services = services;
         this.journal = journal;
@@ -117,6 +120,16 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     @Override
     public final Loop loop() {
         return loop;
+    }
+
+    @Override
+    public final SteadyClock clock() {
+        return clock;
+    }
+
+    /** Continues the clock of recovered messages. Call before the queue has entries. */
+    public final void restoreClock(long offsetMillis) {
+        clock = new SteadyClock(loop, offsetMillis);
     }
 
     @Override
