@@ -90,6 +90,11 @@ public interface ProducerOperations {
         return false;
     }
 
+    /** Returns whether the rest of the disk allowance is needed for what is in flight when a producer is stopped. */
+    default boolean isDiskAllowanceLow() {
+        return false;
+    }
+
     /** Returns the memory that the messages of this client's open transactions use, in bytes. */
     default long transactionBytes() {
         return 0;

@@ -136,7 +136,7 @@ public final class QueuePersistence {
         queue.loop().assertCurrent();
         return queue.durable && (!queue.isRemoved() || hasJournaledDeadLetters())
                 ? QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
-.withClock(queue.clock(), queue.pending.hasExpiring())
+                        .withClock(queue.clock(), queue.pending.hasExpiring())
                 : null;
     }
 

@@ -96,6 +96,11 @@ final class PublishSpool {
         return session.host().shares().of(Budget.BLOCKED_PUBLISHES);
     }
 
+    /** Whether less than an eighth of the allowance remains. */
+    boolean isAllowanceLow() {
+        return diskBytes > 0 && !hasCapacity(diskBytes / 7);
+    }
+
     /** Whether a publish must follow a spooled one. */
     boolean mustTake(RoutedPublish publish) {
         if (lanes.isEmpty() || !(lanes.get(publish.producer()) instanceof List<Lane> own)) {

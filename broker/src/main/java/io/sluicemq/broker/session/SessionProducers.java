@@ -148,6 +148,11 @@ public final class SessionProducers
     }
 
     @Override
+    public boolean isDiskAllowanceLow() {
+        return publisher.spool.isAllowanceLow();
+    }
+
+    @Override
     public long transactionBytes() {
         return alarm.transactions.memoryBytes();
     }

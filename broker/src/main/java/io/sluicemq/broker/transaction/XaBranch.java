@@ -95,7 +95,7 @@ final class XaBranch {
         this.user = user;
         this.startedMillis = startedMillis;
         this.startedNanos = home.loop.nanoTime()
- - TimeUnit.MILLISECONDS.toNanos(Math.max(0, home.loop.currentTimeMillis() - startedMillis));
+                - TimeUnit.MILLISECONDS.toNanos(Math.max(0, home.loop.currentTimeMillis() - startedMillis));
     }
 
     /** Continues from a recovered state, completing an outcome that the queues had not all applied. */

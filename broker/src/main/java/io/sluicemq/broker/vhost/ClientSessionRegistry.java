@@ -198,7 +198,8 @@ public final class ClientSessionRegistry {
                 long closedFor = Math.max(0, loop().currentTimeMillis() - state.closedMillis());
                 session.closedNanos = loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor);
             }
-            long remaining = Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
+            long remaining =
+                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
             session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (host.placement().isFrozen()) {
                     session.timer = null;

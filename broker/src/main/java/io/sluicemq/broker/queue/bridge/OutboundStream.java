@@ -108,7 +108,8 @@ final class OutboundStream {
 
     InDoubtMessages describe() {
         return new InDoubtMessages(
-                queue.account().virtualHost(), queue.name(), link, peerNode, inDoubt.size(), queue.clock().toWall(sinceMillis));
+                queue.account().virtualHost(), queue.name(), link, peerNode, inDoubt.size(),
+                queue.clock().toWall(sinceMillis));
     }
 
     /** Settles the in-doubt messages by the peer's mark; returns why that is not possible, or null. */

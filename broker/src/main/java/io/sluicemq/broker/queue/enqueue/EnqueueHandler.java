@@ -134,8 +134,8 @@ public final class EnqueueHandler {
         queue.rates.countIn();
         ScheduledMessage entry = new ScheduledMessage(
                 queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
-                expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()), 
- queue.clock().fromWall(message.notBeforeMillis()), null, charge);
+                expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
+                queue.clock().fromWall(message.notBeforeMillis()), null, charge);
         if (message.notBeforeMillis() > queue.loop().currentTimeMillis()) {
             scheduled.add(entry);
             scheduled.startTimer();

@@ -57,7 +57,8 @@ public final class ExpiryScheduler {
     public long expiresAt(long ttlMillis, long notBeforeMillis) {
         return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL
                 ? QueueEntry.NEVER
-                : QueueEntry.expiresAt(queue.clock().millis(), queue.clock().fromWall(notBeforeMillis), ttlMillis, queueTtl);
+                : QueueEntry.expiresAt(queue.clock().millis(), queue.clock().fromWall(notBeforeMillis), ttlMillis,
+                        queueTtl);
     }
 
     /** Returns whether a message may expire earlier than those ahead of it. */

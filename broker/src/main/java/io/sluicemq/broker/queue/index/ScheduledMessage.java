@@ -50,7 +50,8 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         Message message = entry.message;
         return new ScheduledMessage(
                 level, entry.position, entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
-                entry.owner().clock().fromWall(message.notBeforeMillis()), entry.hasRecord() ? null : message, message.charge());
+                entry.owner().clock().fromWall(message.notBeforeMillis()), entry.hasRecord() ? null : message,
+                message.charge());
     }
 
     /** Returns the delivery time or the expiry time, whichever is earlier. */

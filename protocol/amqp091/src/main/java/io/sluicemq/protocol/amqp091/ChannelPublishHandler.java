@@ -9,7 +9,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionDetails;
@@ -56,7 +55,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         this.producer = new ChannelProducer(channel, connection);
     }
 
-    Producer producer() {
+    ChannelProducer producer() {
         return producer;
     }
 

@@ -69,6 +69,8 @@ public final class ParkedPublishLimiter {
     /** The producers with parked publishes. */
     private final Set<ParkingProducer> producers = new LinkedHashSet<>(0);
 
+    final ChannelStopPolicy stops = new ChannelStopPolicy(this::updateFlows);
+
     private long bytes;
     /** Whether more than half of the soft limit is used. */
     private boolean nearLimit;
@@ -116,6 +118,15 @@ public final class ParkedPublishLimiter {
     /** Records that a publish has overtaken the parked publishes of its producer. */
     void onOvertaken() {
         shared = true;
+    }
+
+    private void updateFlows() {
+        producers.forEach(each -> each.updateFlow(nearLimit));
+    }
+
+    /** Returns whether a blocked channel that may be part of a pool can be stopped. Near a read pause, all can. */
+    boolean mayStop(ParkingProducer channel) {
+        return stops.mayStop(channel) || bytes > softLimit() - softLimit() / 8;
     }
 
     boolean isExceeded() {
@@ -180,6 +191,10 @@ public final class ParkedPublishLimiter {
     private void onParked(ParkingProducer producer, long addedBytes) {
         long limit = softLimit();
         full = bytes >= limit;
+        if (producer.mayBePooled()) {
+            boolean allowanceEnded = bytes > limit / 2 || connection.session().producers().isDiskAllowanceLow();
+            stops.onParked(producer, bytes, allowanceEnded, producers.size());
+        }
         if (!nearLimit && bytes > limit / 2) {
             nearLimit = true;
             producers.forEach(each -> each.updateFlow(true));
@@ -209,6 +224,7 @@ public final class ParkedPublishLimiter {
     }
 
     private void onUnparked(ParkingProducer producer) {
+        stops.onUnparked(bytes);
         long resumeAt = softLimit() / 2;
         if (bytes <= resumeAt) {
             nearLimit = false;
@@ -224,7 +240,7 @@ public final class ParkedPublishLimiter {
         if (full && hasCapacity()) {
             full = false;
             // A channel whose stop has timed out may now be allowed one more publish.
-            producers.forEach(each -> each.updateFlow(nearLimit));
+            updateFlows();
         }
         if (producer.parkedMessages() == 0) {
             producer.onParkedDrained();
