@@ -1,5 +1,6 @@
 package io.sluicemq.base;
 
+import io.sluicemq.base.resource.Share;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -21,7 +22,7 @@ public final class RecentIdCache<K> {
 
     private final ToLongFunction<K> scopeOf;
     private final int window;
-    private final SharedBudget.Share memory;
+    private final Share memory;
     /** Whether each ID is durable. Scopes and IDs are ordered by their latest addition. */
     private final LinkedHashMap<Long, LinkedHashMap<K, Boolean>> scopes = new LinkedHashMap<>();
 
@@ -29,7 +30,7 @@ public final class RecentIdCache<K> {
     private long size;
 
     /** Creates a cache of at most {@code window} IDs per scope. */
-    public RecentIdCache(ToLongFunction<K> scopeOf, int window, SharedBudget.Share memory) {
+    public RecentIdCache(ToLongFunction<K> scopeOf, int window, Share memory) {
         this.scopeOf = scopeOf;
         this.window = window;
         this.memory = memory;

@@ -2,13 +2,17 @@ package io.sluicemq.base;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class RecentIdCacheTest {
     @Test
     void shouldKeepTheNewestIdsOfEachScope() {
-        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 2, new SharedBudget(Long.MAX_VALUE).open());
+        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 2,
+                new ResourceLedger(Resource.DUPLICATE_IDS, Long.MAX_VALUE).share(Holder.virtualHost("/")));
         IntStream.of(1000, 1, 2, 3).forEach(id -> cache.add(id, true));
 
         assertThat(cache.durableIds()).containsExactly(1000, 2, 3);
@@ -18,7 +22,8 @@ class RecentIdCacheTest {
 
     @Test
     void shouldStayWithinItsSizeWithoutFavoringABusyScope() {
-        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 200, new SharedBudget(10_666).open());
+        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 200,
+                new ResourceLedger(Resource.DUPLICATE_IDS, 10_666).share(Holder.virtualHost("/")));
         cache.add(1000, true);
         IntStream.range(0, 1000).forEach(id -> cache.add(id, true));
         assertThat(cache.durableIds()).contains(1000, 999);

@@ -142,9 +142,9 @@ final class EngineRuntime {
         });
         engine.startTrafficHistory();
         engine.hostLimits(config.hostLimits());
-        engine.topologyMemory().limit(config.limits().topologyMemory());
-        engine.connectionMemory().limit(config.limits().connectionMemory());
-        engine.blockedPublishDisk().limit(withinStorage(config, config.limits().blockedPublishDisk(), 8));
+        engine.topologyMemory().capacity(config.limits().topologyMemory());
+        engine.connectionMemory().capacity(config.limits().connectionMemory());
+        engine.blockedPublishDisk().capacity(withinStorage(config, config.limits().blockedPublishDisk(), 8));
         operations = engine.operations(Amqp091MessageFormat::message);
         management = new PeerManagement(operations, engine.brokerId(), ProductVersion.get(), CoreProvider::toSelector);
         engine.startServices(Amqp10MessageFormat::message, management);

@@ -35,6 +35,11 @@ public record Share(ResourceLedger ledger, Holder holder) {
         return ledger.headroom(holder);
     }
 
+    /** Like {@link #tryAcquire}, but acquires nothing. */
+    public boolean fits(long amount) {
+        return ledger.request(holder, amount, false, null);
+    }
+
     /** Adds {@code amount} if it fits within the limit, and returns whether it did. */
     public boolean tryAcquire(long amount) {
         return ledger.request(holder, amount, true, null);

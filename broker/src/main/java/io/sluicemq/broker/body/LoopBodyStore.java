@@ -11,7 +11,7 @@ import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
@@ -125,7 +125,7 @@ public final class LoopBodyStore implements BodyStore {
 
     /** @param share the virtual host's share of the memory for conversions */
     public ConversionStore conversions(Share share) {
-        return conversions.forHost(share);
+        return conversions.forUser(share);
     }
 
     @Nullable

@@ -24,8 +24,9 @@ import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.SharedBudget;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
@@ -45,7 +46,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.notification.EventPublisher;
@@ -162,7 +162,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     private void register(VirtualHost host) {
         contexts[0].duplicateIds.addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
-                host.shares().of(Budget.DUPLICATE_IDS), host.shares().of(Budget.PRODUCER_SEQUENCES));
+                host.share(Resource.DUPLICATE_IDS), host.share(Resource.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
     }
@@ -236,7 +236,6 @@ public final class BrokerEngine implements BridgeBroker {
                 .thenCompose(_ -> onLoop(homeLoop(), () -> {
                     hosts.remove(name, host);
                     linkQueues.remove(host);
-                    host.shares().close();
                 }));
     }
 
@@ -386,8 +385,8 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
-    public SharedBudget topologyMemory() {
-        return contexts[0].memory.budget().of(Budget.TOPOLOGY);
+    public ResourceLedger topologyMemory() {
+        return contexts[0].memory.budget().of(Resource.TOPOLOGY_MEMORY);
     }
 
     /** The resources that belong to this engine. */
@@ -436,13 +435,13 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
-    public SharedBudget connectionMemory() {
-        return contexts[0].memory.budget().of(Budget.CONNECTIONS);
+    public ResourceLedger connectionMemory() {
+        return contexts[0].memory.budget().of(Resource.CONNECTION_MEMORY);
     }
 
     /** The journal space of blocked publishes. */
-    public SharedBudget blockedPublishDisk() {
-        return contexts[0].memory.budget().of(Budget.BLOCKED_PUBLISHES);
+    public ResourceLedger blockedPublishDisk() {
+        return contexts[0].memory.budget().of(Resource.BLOCKED_PUBLISH_DISK);
     }
 
     @Override

@@ -9,7 +9,8 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -58,11 +59,10 @@ public final class MemoryBudget {
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
-    private final Map<Budget, SharedBudget> shared = new EnumMap<>(Budget.class);
+    private final Map<Resource, ResourceLedger> ledgers = new EnumMap<>(Resource.class);
     private final ResourceRegistry resources = new ResourceRegistry();
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
-    private final UnackedEntryBudget unackedEntries = new UnackedEntryBudget();
     private @Nullable UnsentMessageBudget unsent;
     private long usedBytes;
     private long largeBytes;
@@ -84,9 +84,7 @@ public final class MemoryBudget {
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
         this.limits = new MessageMemoryLimits(budgetBytes);
-        for (Budget each : Budget.values()) {
-            shared.put(each, new SharedBudget(each.limitBytes(limits)));
-        }
+        limits.capacities().forEach((resource, bytes) -> ledgers.put(resource, resources.newLedger(resource, bytes)));
         this.home = home;
         this.logTimer = new OneShotTimer(home);
     }
@@ -108,10 +106,6 @@ public final class MemoryBudget {
 
     public UnsentMessageBudget unsent() {
         return requireNonNull(unsent, "the first loop is not registered");
-    }
-
-    UnackedEntryBudget unackedEntries() {
-        return unackedEntries;
     }
 
     boolean isExceededByLargeMessages() {
@@ -287,8 +281,8 @@ public final class MemoryBudget {
         return "message memory exceeds " + ALARM_PERCENT + "% of the budget of " + (budgetBytes >> 20) + " MiB";
     }
 
-    /** May be called from any thread. */
-    public SharedBudget of(Budget budget) {
-        return requireNonNull(shared.get(budget));
+    /** Returns the ledger of a resource in {@link MessageMemoryLimits#capacities}. May be called from any thread. */
+    public ResourceLedger of(Resource resource) {
+        return requireNonNull(ledgers.get(resource));
     }
 }

@@ -11,7 +11,8 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.MulticastAccounts;
@@ -21,7 +22,6 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -89,11 +89,11 @@ final class PublishSpool {
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
         return !context.alarms.hasDiskAlarm()
-                && diskBytes + bytes <= allowance().limit() / CONNECTIONS_PER_ALLOWANCE;
+                && diskBytes + bytes <= allowance().ledger().capacity() / CONNECTIONS_PER_ALLOWANCE;
     }
 
-    private SharedBudget.Share allowance() {
-        return session.host().shares().of(Budget.BLOCKED_PUBLISHES);
+    private Share allowance() {
+        return session.share(Resource.BLOCKED_PUBLISH_DISK);
     }
 
     /** Whether less than an eighth of the allowance remains. */
@@ -115,7 +115,7 @@ final class PublishSpool {
         Message message = publish.message();
         Producer producer = requireNonNull(publish.producer());
         if (message.memoryBytes() < message.sizeBytes()) {
-            return allowance().maxBytes() > 0; // its body is in the journal already
+            return allowance().maxLimit() > 0; // its body is in the journal already
         }
         long maxBytes = context.memory.input().isTight()
                 ? 0
@@ -220,7 +220,7 @@ final class PublishSpool {
             allowance().acquire(bytes);
             return true;
         }
-        return allowance().tryAcquire(bytes, 0);
+        return allowance().tryAcquire(bytes);
     }
 
     /** Moves the publishes that wait for a full batch to the journal. */

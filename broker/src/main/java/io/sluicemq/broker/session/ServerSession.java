@@ -27,6 +27,9 @@ import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.address.SessionAddressOperations;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
@@ -36,7 +39,6 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -114,6 +116,16 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.addresses = new SessionAddressOperations(
                 this, this, host, authorizer::permissions,
                 (exchange, key) -> producers.routeFor(RouteProbe.of(exchange, key)).targets());
+    }
+
+    @Override
+    public Holder holder() {
+        return budget.holder();
+    }
+
+    /** Returns this connection's share of a part of the heap. */
+    Share share(Resource resource) {
+        return context.memory.budget().of(resource).share(holder());
     }
 
     @Override
@@ -236,7 +248,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public ConversionStore conversions() {
-        return context.bodies.conversions(host.shares().of(Budget.CONVERSIONS));
+        return context.bodies.conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
     }
 
     @Override

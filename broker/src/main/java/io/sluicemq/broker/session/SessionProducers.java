@@ -22,6 +22,8 @@ import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
@@ -31,7 +33,6 @@ import io.sluicemq.broker.bridge.BridgeSession;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.transaction.LocalTransaction;
@@ -99,8 +100,8 @@ public final class SessionProducers
     }
 
     @Override
-    public HostShares shares() {
-        return host.shares();
+    public Share share(Resource resource) {
+        return session.share(resource);
     }
 
     @Override

@@ -14,12 +14,12 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -138,7 +138,7 @@ public final class SessionRegistry {
                     userQuota.limit(), spec.name()));
             return;
         }
-        SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
+        SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         Callback<@Nullable Void> acquired = Callback.then(() -> openSession(spec, host, budget, callback), error -> {
             host.placement().leave();
             budget.close();
@@ -166,7 +166,7 @@ public final class SessionRegistry {
     /** Opens a session for a client that has disconnected. It holds neither a quota nor its client ID. */
     ServerSession openDetached(SessionSpec spec, VirtualHost host) {
         host.placement().enter();
-        SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
+        SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         ServerSession session = new ServerSession(spec, host, this, budget);
         session.detached = true;
         sessions.add(session);

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.Queue;
 import java.util.EnumMap;
 import java.util.List;
@@ -56,7 +56,7 @@ final class SessionWaits {
             case OUTPUT -> "the client, which does not read its socket";
             case CONGESTION -> "the publishes in flight from event loop " + context.loop.index();
             case CONVERSION -> "the conversions of its virtual host, which use "
-                    + session.producers().shares().of(Budget.CONVERSIONS).used() + " bytes of memory";
+                    + session.host().share(Resource.CONVERSION_MEMORY).used() + " bytes of memory";
             case YIELDING -> "the other clients of event loop " + context.loop.index();
             case JOURNAL_CAPACITY, JOURNAL_SYNC, ALARM ->
                 Objects.requireNonNullElse(context.alarms.reason(), "the disk of the journal");

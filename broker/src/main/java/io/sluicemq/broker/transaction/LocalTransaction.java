@@ -9,6 +9,8 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
@@ -16,7 +18,6 @@ import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
@@ -48,7 +49,7 @@ public final class LocalTransaction implements Transaction {
 
         InputBudget.Account input();
 
-        HostShares shares();
+        Share share(Resource resource);
 
         /** Applies the resource alarms to a commit that waits for the journal. */
         void onCommitAwaitsJournal(RoutingResult route);

@@ -5,12 +5,12 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.SlicedTask;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -56,7 +56,7 @@ final class TransactionBuffer {
     private int largestBytes;
     private long memoryBytes;
     private long largeMemoryBytes;
-    /** This transaction's part of {@link Budget#TRANSACTIONS}. */
+    /** This transaction's part of {@link Resource#TRANSACTION_MEMORY}. */
     private long sharedBytes;
     private int nextToPage;
     /** The size of the messages from {@link #nextToPage} onwards. */
@@ -248,9 +248,14 @@ final class TransactionBuffer {
         }
         // As outside a transaction, one message may exceed the memory budget.
         long unpageable = memoryBytes <= EXEMPT_BYTES ? 0 : memoryBytes - (canPage() ? pageableBytes : largestBytes);
-        setSharedBytes(unpageable > EXEMPT_BYTES ? unpageable : 0);
-        if (sharedBytes > 0 && share().used() > share().limit()) {
-            fail("bytes of memory in open transactions", "limits.message-memory", share().limit());
+        if (unpageable <= EXEMPT_BYTES) {
+            setSharedBytes(0);
+        } else if (share().tryAcquire(unpageable - sharedBytes)) {
+            sharedBytes = unpageable;
+        } else if (unpageable > share().maxLimit()) {
+            fail("bytes of memory in open transactions", "limits.message-memory", share().maxLimit());
+        } else {
+            fail(here.metrics.overloaded(share(), "transaction of " + session));
         }
     }
 
@@ -266,9 +271,13 @@ final class TransactionBuffer {
     }
 
     private void fail(String resource, String setting, long limit) {
-        failure = new BrokerError.LimitReached(resource, setting, session.host().name(), limit);
-        here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
         here.metrics.limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
+        fail(new BrokerError.LimitReached(resource, setting, session.host().name(), limit));
+    }
+
+    private void fail(BrokerError error) {
+        failure = error;
+        here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
         if (abortCommit == null) {
             discard();
         } else {
@@ -350,7 +359,7 @@ final class TransactionBuffer {
     }
 
     private Share share() {
-        return session.shares().of(Budget.TRANSACTIONS);
+        return session.share(Resource.TRANSACTION_MEMORY);
     }
 
     private void setSharedBytes(long bytes) {

@@ -389,8 +389,8 @@ final class XaBranch {
 
     private boolean charge(long bytes, boolean exemptFromLimit) {
         if (exemptFromLimit) {
-            registry.memory.acquire(user, bytes);
-        } else if (!registry.memory.tryAcquire(user, bytes, 0)) {
+            registry.memory.user(user).acquire(bytes);
+        } else if (!registry.memory.user(user).tryAcquire(bytes)) {
             home.metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
             return false;
         }

@@ -2,8 +2,8 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.settings.SessionQueues;
@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * change in the same task, so that a checkpoint's barrier covers it. The other fields belong to its registry.
  */
 public final class ClientSession {
-    /** Measured with the registry's entry and a timer, without the names. */
-    static final long SESSION_BYTES = 464;
+    /** Measured with the registry's entry, the ledger's entry and a timer, without the names. */
+    static final long SESSION_BYTES = 592;
 
     private static final long VALUE_BYTES = 144;
     /** A session can always have this many values, so that it stays usable when the memory is exhausted. */
@@ -41,7 +41,7 @@ public final class ClientSession {
     long closedNanos;
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
-    private final Share memory;
+    public final Share memory;
     private int receivedIds;
 
     ClientSession(SessionRecord.State state, boolean durable, Share memory) {
@@ -60,19 +60,18 @@ public final class ClientSession {
         return VALUE_BYTES + 2L * name.length();
     }
 
-    /** Returns whether topology memory has capacity for a value, without the reserve that definitions need. */
+    /** Returns whether topology memory has capacity for a value. */
     public boolean hasCapacityFor(String name) {
         if (values().size() < MIN_VALUES || values().containsKey(name)) {
             return true;
         }
         boolean excess = receivedIds >= RECEIVE_MAXIMUM && name.startsWith(SessionRecord.RECEIVED);
-        return excess ? memory.used() < memory.limit() / 2 : !isMemoryShort();
+        return excess ? memory.used() < memory.limit() / 2 : memory.fits(bytesOf(name));
     }
 
-    /** Returns whether only the reserve for definitions is left of the topology memory. */
+    /** Returns whether the session has used its share of topology memory. */
     public boolean isMemoryShort() {
-        long limit = memory.limit();
-        return memory.used() >= limit - limit / 8;
+        return memory.headroom() < VALUE_BYTES;
     }
 
     /** Returns whether ending the session would publish a will, or forget the ID of a received message. */

@@ -16,14 +16,14 @@ import io.sluicemq.api.session.ResumableSession.Will;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.recovery.RecoveredSession;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -80,8 +80,8 @@ public final class ClientSessionRegistry {
         return host.home().loop;
     }
 
-    private Share memory() {
-        return host.shares().of(Budget.TOPOLOGY);
+    private Share memoryOf(String user) {
+        return host.share(Resource.TOPOLOGY_MEMORY).user(user);
     }
 
     public void open(Request request) {
@@ -129,15 +129,16 @@ public final class ClientSessionRegistry {
     }
 
     /**
-     * Ends the oldest sessions that hold no message, message ID or will, if topology memory is short. They may never
-     * expire, and an operator has no queue by which to delete them.
+     * Ends a user's oldest sessions that hold no message, message ID or will, if its topology memory is short.
      */
-    private void evictEmptySessions() {
-        if (memory().used() < memory().limit() - memory().limit() / 4
+    private void evictEmptySessions(String user) {
+        Share memory = memoryOf(user);
+        if (memory.headroom() > memory.limit() / 4
                 || loop().nanoTime() < nextEvictionNanos) {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
+                .filter(each -> each.state.user().equals(user))
                 .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
                 .limit(MAX_EVICTIONS)
                 .toList();
@@ -147,9 +148,9 @@ public final class ClientSessionRegistry {
     }
 
     private void create(Request request, String user, boolean replaces) {
-        evictEmptySessions();
+        evictEmptySessions(user);
         State state = new State(host.newQueueId(), host.name(), request.clientId(), user, request.expiryMillis(), 0);
-        if (!host.topology().charge(request.owner(), bytesOf(state), request.clientId(), request.response())) {
+        if (!host.topology().checkCapacity(request.owner(), bytesOf(state), request.clientId(), request.response())) {
             return;
         }
         ClientSession session = add(state, request.expiryMillis() > 0);
@@ -161,7 +162,8 @@ public final class ClientSessionRegistry {
     }
 
     private ClientSession add(State state, boolean durable) {
-        ClientSession session = new ClientSession(state, durable, memory());
+        ClientSession session = new ClientSession(state, durable, memoryOf(state.user()).connection(state.clientId()));
+        session.memory.acquire(bytesOf(state));
         sessions.put(state.clientId(), session);
         return session;
     }
@@ -174,7 +176,7 @@ public final class ClientSessionRegistry {
 
     /** Stores a new state, and schedules what is due next if the session has no connection. */
     private void update(ClientSession session, State state) {
-        memory().acquire(bytesOf(state) - bytesOf(session.state));
+        session.memory.acquire(bytesOf(state) - bytesOf(session.state));
         session.state = state;
         session.append(host.home(), state);
         schedule(session);
@@ -291,7 +293,7 @@ public final class ClientSessionRegistry {
         session.append(host.home(), new SessionRecord.Ended(session.id));
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue, () -> {});
-        memory().release(bytesOf(session.state) + session.values().keySet().toJavaStream()
+        session.memory.release(bytesOf(session.state) + session.values().keySet().toJavaStream()
                 .mapToLong(ClientSession::bytesOf).sum());
         host.home().counters.decrement(Counter.RESUMABLE_SESSIONS);
     }
@@ -340,7 +342,6 @@ public final class ClientSessionRegistry {
     public void restore(List<RecoveredSession> recovered) {
         for (RecoveredSession each : recovered) {
             ClientSession session = add(each.state(), true);
-            memory().acquire(bytesOf(each.state()));
             each.values().forEach(session::set);
             sharedQueuesOf(session).forEach(this::join);
         }

@@ -13,6 +13,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -22,8 +24,6 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.memory.Budget;
-import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
 public final class VirtualHost implements RoutingView {
 
     private final Holder holder;
-    private final HostShares shares;
+
     private final String name;
     private final String nodeId;
     private final HostPlacement placement;
@@ -109,7 +109,6 @@ public final class VirtualHost implements RoutingView {
             TopologyRecord.HostPlaced placed, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits,
             BrokerConfig config,
             ConcurrentCounter queueIds, PerNameCounter queuesByUser) {
-        this.shares = new HostShares(home.memory.budget());
         this.queuesByUser = queuesByUser;
         this.name = placed.host();
         this.holder = Holder.virtualHost(name);
@@ -118,7 +117,7 @@ public final class VirtualHost implements RoutingView {
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         topologyListeners.add(events);
-        this.xa = new XaBranchRegistry(name, home, contexts, shares.of(Budget.XA), queueIds::getAndIncrement);
+        this.xa = new XaBranchRegistry(name, home, contexts, share(Resource.XA_MEMORY), queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
         this.contexts = contexts;
@@ -139,7 +138,8 @@ public final class VirtualHost implements RoutingView {
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop, limits));
         this.recount = new MulticastRecount(this, home.loop);
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
-        this.topology = new TopologyWriter(this, home, contexts, table, new TopologyBudget(shares.of(Budget.TOPOLOGY)));
+        this.topology =
+                new TopologyWriter(this, home, contexts, table, new TopologyBudget(share(Resource.TOPOLOGY_MEMORY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
 
@@ -170,8 +170,9 @@ public final class VirtualHost implements RoutingView {
         return placement;
     }
 
-    public HostShares shares() {
-        return shares;
+    /** Returns this virtual host's share of a part of the heap. May be called from any thread. */
+    public Share share(Resource resource) {
+        return home.memory.budget().of(resource).share(holder);
     }
 
     /** The parent of all holders of resources in this virtual host. */

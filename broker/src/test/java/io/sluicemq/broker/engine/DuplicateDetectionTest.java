@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -168,7 +168,7 @@ class DuplicateDetectionTest {
 
         broker = broker.crashAndReopen(); // a test client fails when it is asked to close
         deleteVirtualHost("/");
-        assertThat(broker.engine.context(0).memory.budget().of(Budget.DUPLICATE_IDS).used()).isZero();
+        assertThat(broker.engine.context(0).memory.budget().of(Resource.DUPLICATE_IDS).used()).isZero();
         if (restart) {
             crash();
         } else {

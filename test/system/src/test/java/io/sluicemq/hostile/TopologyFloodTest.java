@@ -84,7 +84,7 @@ class TopologyFloodTest {
                 flood.send(definition(kind, "n" + i));
             }
 
-            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
+            assertThat(flood.channelCloseCode(1)).isEqualTo(506);
             assertThat(broker.liveHeapBytes() - before).isBetween(BUDGET_BYTES / 10, BUDGET_BYTES);
             bystander.send(exclusiveQueue("own", none -> {}));
             assertThat(bystander.depth(1, "own")).isZero();
@@ -155,7 +155,7 @@ class TopologyFloodTest {
                 flood.send(RawFrames.consume(
                         1, "q", "c" + i, table -> table.field("a", "x".repeat(100_000)), false, false, false, true));
             }
-            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
+            assertThat(flood.channelCloseCode(1)).isEqualTo(506);
         }
     }
 

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.HashMap;
@@ -173,7 +173,7 @@ public final class MessageGroups {
             return;
         }
         if (owners.length == 0) {
-            owners = new @Nullable QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4)
+            owners = new @Nullable QueueConsumer[memory.tryAcquire(BUCKETS_BYTES)
                     ? BUCKETS
                     : FEW_BUCKETS];
             unsettled = new int[owners.length];

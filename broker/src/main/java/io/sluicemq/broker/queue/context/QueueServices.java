@@ -1,10 +1,12 @@
 package io.sluicemq.broker.queue.context;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
@@ -28,7 +30,8 @@ public record QueueServices(
         Share unackedMemory, EventSource events, PerNameCounter topicConsumers, BooleanSupplier frozen) {
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */
-    public UnackedAllowance newAllowance(Runnable onAvailable) {
-        return new UnackedAllowance(memory.unackedPool(), unackedMemory, onAvailable);
+    public UnackedAllowance newAllowance(Holder holder, Runnable onAvailable) {
+        return new UnackedAllowance(loop, unackedMemory.ledger().share(holder),
+                change -> counters.add(Counter.UNACKED_LIMITS_REACHED, change), onAvailable);
     }
 }

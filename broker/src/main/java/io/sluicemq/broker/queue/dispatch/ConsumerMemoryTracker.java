@@ -4,6 +4,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -60,7 +61,9 @@ final class ConsumerMemoryTracker {
                 allowances = new IdentityHashMap<>(1);
             }
             consumer.allowance = allowances.computeIfAbsent(
-                    consumer.client(), client -> queue.services.newAllowance(this::resume));
+                    consumer.client(), client -> queue.services.newAllowance(
+                            client != null && client.holder() instanceof Holder holder ? holder : queue.holder,
+                            this::resume));
             consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
         }
         return consumer.allowance;

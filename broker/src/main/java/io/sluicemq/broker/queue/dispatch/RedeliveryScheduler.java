@@ -70,7 +70,8 @@ public final class RedeliveryScheduler {
     /** Starts the delay of a settled entry. */
     void add(QueueEntry entry) {
         if (allowance == null) {
-            allowance = queue.services.newAllowance(() -> queue.loop().execute(queue::onRedeliveriesChanged));
+            allowance =
+                    queue.services.newAllowance(queue.holder, () -> queue.loop().execute(queue::onRedeliveriesChanged));
         }
         if (heap == null) {
             heap = new PriorityQueue<>();

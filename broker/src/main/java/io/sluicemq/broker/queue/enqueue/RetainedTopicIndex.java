@@ -7,8 +7,8 @@ import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
 import io.sluicemq.broker.queue.paging.QueuePager;
@@ -63,24 +63,20 @@ public final class RetainedTopicIndex implements RetainedTopics {
     }
 
     private Share memory() {
-        return queue.services.topologyMemory();
+        return queue.services.topologyMemory().user("").address(queue.name());
     }
 
     private void charge(Object topic, int entries) {
         memory().acquire(entries * (ENTRY_BYTES + 2L * topic.toString().length()));
     }
 
-    private @Nullable BrokerError checkMemory(int reserveDivisor) {
-        long limit = memory().limit() - memory().limit() / reserveDivisor; // the rest is left for definitions
-        return memory().used() < limit
-                ? null
-                : new BrokerError.LimitReached("bytes of topology memory", queue.name(), queue.account().virtualHost(),
-                        limit);
+    private @Nullable BrokerError checkMemory() {
+        return memory().fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory());
     }
 
     @Override
     public @Nullable BrokerError checkCapacity(Message message) {
-        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory(4);
+        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory();
     }
 
     @Override
@@ -121,7 +117,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
                 .toList();
         if (affected.isEmpty()) {
             return false;
-        } else if (checkMemory(8) instanceof BrokerError error) {
+        } else if (checkMemory() instanceof BrokerError error) {
             affected.forEach(cursor -> cursor.failure = error);
             return false;
         }

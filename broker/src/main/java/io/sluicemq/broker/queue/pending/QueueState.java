@@ -9,6 +9,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.SteadyClock;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.TopicRing;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -47,6 +48,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final DeadLetterSink deadLetters;
     public final QueueMemoryAccounting memory;
     public final QueueServices services;
+    public final Holder holder;
 
     public final ReadyMessages ready;
     public final UnackedMessages unacked = new UnackedMessages();
@@ -95,7 +97,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.journaled = new JournaledMessages(ready, unacked);
         this.consumers = new QueueConsumers(definition.options().singleActiveConsumer());
         this.undeliverable = new UndeliverableHereIndex(consumers);
-        this.groups = new MessageGroups(consumers, services.topologyMemory());
+        this.holder = definition.holder();
+        this.groups = new MessageGroups(consumers, services.topologyMemory().ledger().share(holder));
         this.throttle = new ProducerThrottle(loop);
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this);
