@@ -118,6 +118,7 @@ final class BrokerRuntime {
 
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
+        users.authenticator().registerResources(resources);
         if (started.shards() != null) {
             users.setShardSecret(started.shards().secret());
         }

@@ -39,7 +39,9 @@ public enum Resource {
 
     HTTP_CONNECTIONS(Unit.COUNT, "HTTP connections", "idle connections are closed"),
 
-    PASSWORD_HASHING(Unit.COUNT, "password hashing", "logins wait"),
+    PASSWORD_HASHING(Unit.COUNT, "the queue for password hashing", "logins are told to try again"),
+
+    IDENTITY_PROVIDER_LOGINS(Unit.COUNT, "the queue for identity providers", "logins are told to try again"),
 
     EVENT_LOOP_TIME(Unit.NANOSECONDS, "event-loop time", "connections wait for their turn");
 

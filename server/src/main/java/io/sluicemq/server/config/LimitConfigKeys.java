@@ -36,9 +36,10 @@ public final class LimitConfigKeys {
     public static final Option<Integer> MAX_LOGIN_FAILURES = Option.of(
             "max-login-failures",
             OptionType.INT,
-            "Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,"
-                    + " only users who have logged in from that address before are accepted. After ten times as many"
-                    + " failures for one user name, its logins are delayed by a second.")
+            "Failed logins allowed per user name and client address (IPv6: per /64), as a burst and then per minute."
+                    + " An address with as many failing names, or five times as many failures, admits only users who"
+                    + " have logged in from it before. After ten times as many failures for one user name, its logins"
+                    + " are delayed by a second.")
             .between(1, 1_000_000)
             .defaultsTo(20);
 
