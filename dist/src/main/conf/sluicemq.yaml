@@ -299,9 +299,9 @@ limits:
   # Maximum time for a new connection to log in and open a virtual host. OpenWire and Core connections may
   # wait longer, up to half of `max-unauthenticated-connections`.
   #handshake-timeout: 10s
-  # Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,
-  # only users who have logged in from that address before are accepted. After ten times as many failures for
-  # one user name, its logins are delayed by a second.
+  # Failed logins allowed per user name and client address (IPv6: per /64), as a burst and then per minute. An
+  # address with as many failing names, or five times as many failures, admits only users who have logged in
+  # from it before. After ten times as many failures for one user name, its logins are delayed by a second.
   #max-login-failures: 20
   # Maximum channels (AMQP 1.0: sessions) per connection. Clients may negotiate fewer.
   #channel-max: 2047
