@@ -24,7 +24,7 @@ final class IsolationReport {
         }
 
         String p99() {
-            return result.isBlocked() ? "blocked" : String.format(Locale.ROOT, "%,.1f", result.p99Millis());
+            return result.isBlocked() ? "timeout" : String.format(Locale.ROOT, "%,.1f", result.p99Millis());
         }
     }
 

@@ -28,8 +28,8 @@ class IsolationReportTest {
 
         assertThat(report.table()).endsWith("""
                 | Alone | artemis | 100 | 198.0 | none |
-                | Abandoned queue | sluicemq | 0 | blocked | 10 MiB stored |
+                | Abandoned queue | sluicemq | 0 | timeout | 10 MiB stored |
                 """);
-        assertThat(report.svg(100)).containsSubsequence("Alone", ">198.0<", "width=\"0\"", "width=\"240\"", ">blocked<");
+        assertThat(report.svg(100)).containsSubsequence("Alone", ">198.0<", "width=\"0\"", "width=\"240\"", ">timeout<");
     }
 }
