@@ -47,7 +47,8 @@ public final class AuthenticationException extends RuntimeException {
 
     /** Rejects a login because of failures at its address, which other clients may have caused. */
     static AuthenticationException throttledSource(String user) {
-        return new AuthenticationException(user, "too many recent failed logins from this address", Cause.THROTTLED_SOURCE);
+        return new AuthenticationException(user, "too many recent failed logins from this address",
+                Cause.THROTTLED_SOURCE);
     }
 
     /** Returns the error for the client, which does not tell what was wrong with the credentials. */

@@ -2,8 +2,6 @@ package io.sluicemq.security;
 
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
-import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 
 /** The result of evaluating a SASL response. */

@@ -1,6 +1,5 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.ExternalLogin;
@@ -90,7 +89,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Adds the logins that wait for verification to the metrics and to {@code why}. */
     public void registerResources(ResourceRegistry registry) {
-        List.of(hashing.ledger(), external.ledger()).forEach(ledger -> registry.register(ledger.resource(), ledger::usage));
+        List.of(hashing.ledger(), external.ledger())
+                .forEach(ledger -> registry.register(ledger.resource(), ledger::usage));
     }
 
     public ExternalUsers external() {
@@ -305,9 +305,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         private void hash(AuthenticationResult.Deferred deferred) {
             LoginAttempt attempt = attempt(deferred.user());
             Supplier<SaslStep> verification = () -> verifyAndRehash(deferred);
-            applyThrottle(attempt, deferred.mismatch(), () -> enqueue(hashing, attempt, attempt, () -> deferred.mismatch()
-                    ? rememberSuccess(attempt, verify(verification))
-                    : verifyGuess(attempt, verification)));
+            applyThrottle(attempt, deferred.mismatch(),
+                    () -> enqueue(hashing, attempt, attempt, () -> deferred.mismatch()
+                            ? rememberSuccess(attempt, verify(verification))
+                            : verifyGuess(attempt, verification)));
         }
 
         /** These logins share no verification, because each has its own permissions and expiry time. */
@@ -343,7 +344,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             }
         }
 
-        private void enqueue(VerificationQueue queue, LoginAttempt attempt, Object key, Supplier<Decided> verification) {
+        private void enqueue(VerificationQueue queue, LoginAttempt attempt, Object key,
+                Supplier<Decided> verification) {
             if (!queue.submit(attempt, key, verification, this::post)) {
                 done.accept(new Failed(AuthenticationException.overloaded(attempt.user())));
             }
@@ -385,9 +387,11 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private static @Nullable AuthenticationException rejection(LoginThrottle.Decision decision, String user) {
         return switch (decision) {
             case ALLOW, DELAY -> null;
-            case REJECT_REPETITION -> AuthenticationException.notEvaluated(user, "the same credentials have failed before");
+            case REJECT_REPETITION ->
+                AuthenticationException.notEvaluated(user, "the same credentials have failed before");
             case REJECT_PAIR ->
-                AuthenticationException.notEvaluated(user, "too many recent failed logins of this user from this address");
+                AuthenticationException.notEvaluated(user,
+                        "too many recent failed logins of this user from this address");
             case REJECT_SOURCE -> AuthenticationException.throttledSource(user);
         };
     }

@@ -20,7 +20,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -45,7 +44,8 @@ class HashedPasswordTest {
     private final ManualLoop loop = ManualLoop.single();
 
     private SaslAuthenticator authenticator(int failuresPerMinute) {
-        return new SaslAuthenticator(users, false, failuresPerMinute, new VerificationQueue(places, () -> 1, slow::add));
+        return new SaslAuthenticator(users, false, failuresPerMinute,
+                new VerificationQueue(places, () -> 1, slow::add));
     }
 
     private static byte[] secret() {

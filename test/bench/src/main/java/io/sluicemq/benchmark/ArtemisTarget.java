@@ -52,7 +52,8 @@ record ArtemisTarget(Path checkout) implements IsolationTarget {
     }
 
     @Override
-    public Instance startWithLimitedMemory(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
+    public Instance startWithLimitedMemory(ProcessSandbox sandbox)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         // 90% is the default, which the other benchmarks disable because they share the machine's disk.
         Process process = launch(sandbox, port, "", List.of(LIMITED_HEAP, "-Dmax.disk.usage=90"));

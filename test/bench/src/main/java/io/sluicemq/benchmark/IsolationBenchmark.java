@@ -176,7 +176,8 @@ public final class IsolationBenchmark implements Callable<Integer> {
         Process process = clients.start(NEIGHBOUR, clients.directory(), Map.of(), List.of(
                 "nice", "-n", "10", LoadGeneratorProcess.JAVA, "-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
                 "-cp", System.getProperty("java.class.path"), IsolationNeighbour.class.getName(), scenario.name(),
-                Integer.toString(broker.port()), Boolean.toString(broker.rabbitMq()), disk.toAbsolutePath().toString()));
+                Integer.toString(broker.port()), Boolean.toString(broker.rabbitMq()),
+                disk.toAbsolutePath().toString()));
         clients.awaitReady(NEIGHBOUR, process, NEIGHBOUR_TIMEOUT, () -> operations(clients) > 0);
     }
 

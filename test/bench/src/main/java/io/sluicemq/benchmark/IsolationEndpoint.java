@@ -27,7 +27,8 @@ record IsolationEndpoint(int port, boolean rabbitMq) {
 
     static Connection connect(int port) throws JMSException {
         Connection connection =
-                new JmsConnectionFactory("amqp://127.0.0.1:" + port + "?amqp.saslMechanisms=PLAIN&jms.closeTimeout=1000")
+                new JmsConnectionFactory(
+                        "amqp://127.0.0.1:" + port + "?amqp.saslMechanisms=PLAIN&jms.closeTimeout=1000")
                         .createConnection("guest", "guest");
         connection.start();
         return connection;

@@ -81,8 +81,10 @@ final class RabbitMqTarget implements IsolationTarget {
     }
 
     @Override
-    public Instance startWithLimitedMemory(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
-        return start(sandbox, false, "total_memory_available_override_value = " + ((long) MEMORY_MEBIBYTES << 20) + "\n");
+    public Instance startWithLimitedMemory(ProcessSandbox sandbox)
+            throws BenchmarkTargetException, InterruptedException {
+        return start(sandbox, false,
+                "total_memory_available_override_value = " + ((long) MEMORY_MEBIBYTES << 20) + "\n");
     }
 
     private Instance start(ProcessSandbox sandbox, boolean tls, String settings)

@@ -102,7 +102,8 @@ final class SluiceMqTarget implements IsolationTarget {
     }
 
     @Override
-    public Instance startWithLimitedMemory(ProcessSandbox sandbox) throws BenchmarkTargetException, InterruptedException {
+    public Instance startWithLimitedMemory(ProcessSandbox sandbox)
+            throws BenchmarkTargetException, InterruptedException {
         int port = ProcessSandbox.freePort();
         Process process = launch(sandbox, port, sandbox.directory().resolve("data"), LIMITED_HEAP, List.of());
         sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));

@@ -96,7 +96,8 @@ class LoginExhaustionTest {
     }
 
     /** Returns null if the broker does not respond in time, or closes the connection to make room for another. */
-    private static RawMqttClient.Packet logIn(ExhaustedBroker broker, String password, Duration wait) throws IOException {
+    private static RawMqttClient.Packet logIn(ExhaustedBroker broker, String password, Duration wait)
+            throws IOException {
         try (RawMqttClient client = new RawMqttClient(broker.port(), 5, ExhaustedBroker.TIMEOUT)) {
             client.writeConnect("", true, "", null, "flood", password);
             return client.poll((int) wait.toMillis());
