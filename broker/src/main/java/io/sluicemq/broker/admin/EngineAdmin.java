@@ -66,6 +66,7 @@ import io.sluicemq.broker.session.SessionTopology;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.vhost.DeclarationPlan;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -637,4 +638,10 @@ public final class EngineAdmin implements BrokerAdmin {
         VirtualHost host = host(virtualHost);
         return host.placement().whileActive(() -> host.xa().resolve(xid, action));
     }
+
+@Override
+public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle, boolean dryRun) {
+VirtualHost host = host(virtualHost);
+return host.placement().whileActive(() -> host.clientSessions().endIdle(user, idle, dryRun));
+}
 }

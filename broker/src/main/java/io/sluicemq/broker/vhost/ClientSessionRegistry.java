@@ -18,6 +18,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -26,6 +27,7 @@ import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.recovery.RecoveredSession;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -34,6 +36,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -277,7 +280,32 @@ public final class ClientSessionRegistry {
         }
     }
 
-    Collection<ClientSession> all() {
+    /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
+public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
+return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
+if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
+return null;
+}
+if (!dryRun) {
+end(session);
+}
+return session.id;
+}).thenCompose(ended -> {
+CompletableFuture<Integer> result = new CompletableFuture<>();
+// The barrier lets the queues' loops finish their deletions.
+loop().execute(() -> host.home().afterAllLoops(
+() -> host.home().whenDurable(() -> result.complete(ended.size()))));
+return result;
+});
+}
+
+private boolean isIdle(ClientSession session, Duration idle) {
+long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
+return session.holder == null && sessions.get(session.state.clientId()) == session
+&& Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
+}
+
+Collection<ClientSession> all() {
         return sessions.values();
     }
 

@@ -33,6 +33,7 @@ import io.sluicemq.management.http.resource.MessageHttpRoutes;
 import io.sluicemq.management.http.resource.MessageImportHttpRoutes;
 import io.sluicemq.management.http.resource.MessageOperationHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
+import io.sluicemq.management.http.resource.SessionHttpRoutes;
 import io.sluicemq.management.http.resource.TopicHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
@@ -135,6 +136,7 @@ public final class HttpApi {
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server, links).routes());
         routes.addAll(links.routes());
         routes.addAll(new XaHttpRoutes(broker).routes());
+routes.addAll(new SessionHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
         routes.addAll(new HistoryHttpRoutes(broker, server).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());
