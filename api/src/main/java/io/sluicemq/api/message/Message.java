@@ -280,8 +280,8 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message arrivals(@Nullable ArrivalAddresses addresses) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics);
-        return this;
+        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics, rare.retainedBy);
+return this;
     }
 
     /** Returns null if the message arrived in all its queues by its own {@link #address}. */
@@ -306,7 +306,7 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message linkedTopics(@Nullable List<String> topics) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics, rare.retainedBy);
         return this;
     }
 
@@ -318,7 +318,17 @@ public sealed class Message {
         return rare.linkedTopics;
     }
 
-    public Message scope(AddressScope value) {
+    public Message retainedBy(@Nullable String user) {
+rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, user);
+return this;
+}
+
+/** Returns the ID of the user who published this as a retained message, or null. Its topic is charged to that user. */
+public @Nullable String retainedBy() {
+return rare.retainedBy;
+}
+
+public Message scope(AddressScope value) {
         scope = (byte) value.ordinal();
         return this;
     }
@@ -329,8 +339,8 @@ public sealed class Message {
     }
 
     public Message hiddenKeys(List<String> keys) {
-        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics);
-        return this;
+        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics, rare.retainedBy);
+return this;
     }
 
     /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC), until routed. */
@@ -523,15 +533,15 @@ public sealed class Message {
 
     /** Fields that most messages lack share one reference, which keeps a message at 96 bytes. */
     private record RareFields(List<String> hiddenKeys, List<String> path, @Nullable ArrivalAddresses arrivals,
-            @Nullable List<String> linkedTopics) {
-        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null);
+            @Nullable List<String> linkedTopics, @Nullable String retainedBy) {
+        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null, null);
 
         static RareFields of(
                 List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals,
-                @Nullable List<String> topics) {
-            return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null
+                @Nullable List<String> topics, @Nullable String retainedBy) {
+return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null && retainedBy == null
                     ? NONE
-                    : new RareFields(keys, path, arrivals, topics);
+                    : new RareFields(keys, path, arrivals, topics, retainedBy);
         }
     }
 

@@ -6,6 +6,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
@@ -247,7 +248,10 @@ public final class SessionProducers
         if (producer != null) {
             producer.onRouted(route.size());
         }
-        publisher.publish(new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer));
+        if (message.scope() == AddressScope.RETAINED) {
+message.retainedBy(session.principal().id());
+}
+publisher.publish(new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer));
         return result;
     }
 

@@ -8,6 +8,7 @@ import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
@@ -18,6 +19,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -35,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class RetainedTopicIndex implements RetainedTopics {
     /** The heap size of a topic or a pin, without the name. */
-    private static final int ENTRY_BYTES = 192;
+    private static final int ENTRY_BYTES = 232;
 
     private static final String ANY_WILDCARD = "#";
 
@@ -50,7 +52,11 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final QueuePager pager;
     private final LastValueIndex index;
     private final Map<Watch, Set<TopicCursor>> cursors = new HashMap<>(0);
-    private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
+    /** The share to which each topic is charged, which is that of the user who created it. */
+private final Map<Object, Share> charges = new HashMap<>(0);
+
+private final Map<String, Share> sharesByUser = new HashMap<>(0);
+private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
 
     /** The bytes that a replacement releases, for each topic that has a message. Producers' loops read it. */
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
@@ -62,21 +68,34 @@ public final class RetainedTopicIndex implements RetainedTopics {
         this.index = index;
     }
 
-    private Share memory() {
-        return queue.services.topologyMemory().user("").address(queue.name());
-    }
+    /** @param user null for pins, and for a message whose record does not name its user */
+private Share memory(@Nullable String user) {
+return queue.services.topologyMemory().user(user == null ? "" : user).address(queue.name());
+}
 
-    private void charge(Object topic, int entries) {
-        memory().acquire(entries * (ENTRY_BYTES + 2L * topic.toString().length()));
-    }
+private static long bytesOf(Object topic) {
+return ENTRY_BYTES + 2L * topic.toString().length();
+}
 
-    private @Nullable BrokerError checkMemory() {
-        return memory().fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory());
-    }
+private void chargePins(String topic, int pins) {
+memory(null).acquire(pins * bytesOf(topic));
+}
+
+private void releaseTopic(Object topic) {
+Share share = Objects.requireNonNull(charges.remove(topic));
+share.release(bytesOf(topic));
+if (share.used() == 0) {
+sharesByUser.remove(share.holder().nameOf(Holder.Kind.USER));
+}
+}
+
+private @Nullable BrokerError checkMemory(@Nullable String user) {
+return memory(user).fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory(user));
+}
 
     @Override
     public @Nullable BrokerError checkCapacity(Message message) {
-        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory();
+        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory(message.retainedBy());
     }
 
     @Override
@@ -90,8 +109,14 @@ public final class RetainedTopicIndex implements RetainedTopics {
         return sizes.get().getOrElse(topic, -1);
     }
 
-    void onKeysChanged(Object topic, int entries) {
-        charge(topic, entries);
+    void onKeysChanged(Object topic, int entries, @Nullable String user) {
+if (entries < 0) {
+releaseTopic(topic);
+} else {
+Share share = sharesByUser.computeIfAbsent(user == null ? "" : user, this::memory);
+charges.put(topic, share);
+share.acquire(bytesOf(topic));
+}
         sizes.publish(sizes.get().remove(topic));
     }
 
@@ -117,28 +142,28 @@ public final class RetainedTopicIndex implements RetainedTopics {
                 .toList();
         if (affected.isEmpty()) {
             return false;
-        } else if (checkMemory() instanceof BrokerError error) {
+        } else if (checkMemory(null) instanceof BrokerError error) {
             affected.forEach(cursor -> cursor.failure = error);
             return false;
         }
         Pin pin = new Pin(replaced, new RefCount(affected.size()));
         affected.forEach(cursor -> cursor.pins.put(topic, pin));
         pinsByTopic.computeIfAbsent(topic, _ -> new ArrayList<>(1)).add(pin);
-        charge(topic, affected.size());
+        chargePins(topic, affected.size());
         return !expires;
     }
 
     void removeIfDeleted(String topic) {
         if (replacedBytes(topic) < 0 && !pinsByTopic.containsKey(topic)
                 && values.remove(topic) instanceof Value empty) {
-            charge(topic, -1);
-            index.remove(empty);
+            releaseTopic(topic);
+index.remove(empty);
         }
     }
 
     private void unpin(Map<String, Pin> pins) {
         pins.forEach((topic, pin) -> {
-            charge(topic, -1);
+            chargePins(topic, -1);
             if (pin.cursors.release()) {
                 index.remove(pin.value);
                 pinsByTopic.computeIfPresent(topic, (_, all) -> all.remove(pin) && all.isEmpty() ? null : all);
