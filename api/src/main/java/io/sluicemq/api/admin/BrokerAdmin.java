@@ -215,5 +215,6 @@ public interface BrokerAdmin extends MessageAdmin {
      * @param user null for the sessions of all users
      * @param dryRun whether to only count them
      */
-    CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle, boolean dryRun);
+    CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
+            boolean dryRun);
 }

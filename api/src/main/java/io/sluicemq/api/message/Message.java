@@ -281,7 +281,7 @@ public sealed class Message {
     /** Changes {@link #memoryBytes}. */
     public Message arrivals(@Nullable ArrivalAddresses addresses) {
         rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics, rare.retainedBy);
-return this;
+        return this;
     }
 
     /** Returns null if the message arrived in all its queues by its own {@link #address}. */
@@ -319,16 +319,16 @@ return this;
     }
 
     public Message retainedBy(@Nullable String user) {
-rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, user);
-return this;
-}
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, user);
+        return this;
+    }
 
-/** Returns the ID of the user who published this as a retained message, or null. Its topic is charged to that user. */
-public @Nullable String retainedBy() {
-return rare.retainedBy;
-}
+    /** Returns the ID of the user who published this as a retained message, or null. Its topic is charged to that user. */
+    public @Nullable String retainedBy() {
+        return rare.retainedBy;
+    }
 
-public Message scope(AddressScope value) {
+    public Message scope(AddressScope value) {
         scope = (byte) value.ordinal();
         return this;
     }
@@ -340,7 +340,7 @@ public Message scope(AddressScope value) {
 
     public Message hiddenKeys(List<String> keys) {
         rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics, rare.retainedBy);
-return this;
+        return this;
     }
 
     /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC), until routed. */
@@ -539,7 +539,7 @@ return this;
         static RareFields of(
                 List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals,
                 @Nullable List<String> topics, @Nullable String retainedBy) {
-return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null && retainedBy == null
+            return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null && retainedBy == null
                     ? NONE
                     : new RareFields(keys, path, arrivals, topics, retainedBy);
         }

@@ -97,6 +97,11 @@ public final class ResourceLedger {
         return used(holder) + headroom(holder);
     }
 
+    /** Counts a denial that the caller has decided from {@link Share#headroom}. */
+    public synchronized void countDenial() {
+        denials++;
+    }
+
     /** Ends the wait of a callback, if it has one. A concurrent release may still run it. */
     public synchronized void cancelWait(Runnable onAvailable) {
         waiters.remove(onAvailable);

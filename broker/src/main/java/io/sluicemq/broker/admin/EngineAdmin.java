@@ -639,9 +639,10 @@ public final class EngineAdmin implements BrokerAdmin {
         return host.placement().whileActive(() -> host.xa().resolve(xid, action));
     }
 
-@Override
-public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle, boolean dryRun) {
-VirtualHost host = host(virtualHost);
-return host.placement().whileActive(() -> host.clientSessions().endIdle(user, idle, dryRun));
-}
+    @Override
+    public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
+            boolean dryRun) {
+        VirtualHost host = host(virtualHost);
+        return host.placement().whileActive(() -> host.clientSessions().endIdle(user, idle, dryRun));
+    }
 }

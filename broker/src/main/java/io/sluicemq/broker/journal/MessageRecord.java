@@ -83,7 +83,7 @@ public final class MessageRecord {
     private static final int PUBLISHER = 1;
     private static final int ARRIVALS = 2;
     private static final int LINKED_TOPICS = 8;
-private static final int RETAINED_BY = 16;
+    private static final int RETAINED_BY = 16;
     private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS | LINKED_TOPICS | RETAINED_BY;
 
     private static final int CLAIMED = 1;
@@ -138,9 +138,9 @@ private static final int RETAINED_BY = 16;
         if (message.linkedTopics() instanceof List<String> topics) {
             length += textsBytes(topics);
         }
-if (message.retainedBy() instanceof String user) {
-length += NumberCodec.textBytes(user);
-}
+        if (message.retainedBy() instanceof String user) {
+            length += NumberCodec.textBytes(user);
+        }
         int body = message.chunks() instanceof JournalBody
                 ? message.bodyPrefix().length + Long.BYTES
                 : message.bodyBytes();
@@ -151,7 +151,7 @@ length += NumberCodec.textBytes(user);
         return (message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER)
                 | (message.arrivals() == null ? 0 : ARRIVALS)
                 | (message.linkedTopics() == null ? 0 : LINKED_TOPICS)
-| (message.retainedBy() == null ? 0 : RETAINED_BY);
+                | (message.retainedBy() == null ? 0 : RETAINED_BY);
     }
 
     private static int extensionBytes(Message message) {
@@ -170,9 +170,9 @@ length += NumberCodec.textBytes(user);
         if (message.linkedTopics() instanceof List<String> topics) {
             putTexts(target, topics);
         }
-if (message.retainedBy() instanceof String user) {
-NumberCodec.putText(target, user);
-}
+        if (message.retainedBy() instanceof String user) {
+            NumberCodec.putText(target, user);
+        }
     }
 
     private static int textsBytes(List<String> texts) {
@@ -541,7 +541,7 @@ NumberCodec.putText(target, user);
         ArrivalAddresses arrivals = (extensions & ARRIVALS) == 0 ? null : readArrivals(p);
         List<String> linkedTopics = (extensions & LINKED_TOPICS) == 0 ? null : readTexts(p);
         String retainedBy = (extensions & RETAINED_BY) == 0 ? null : NumberCodec.readText(p);
-byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
+        byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
         if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
                     "invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");

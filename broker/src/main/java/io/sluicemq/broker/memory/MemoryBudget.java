@@ -12,6 +12,7 @@ import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
@@ -61,6 +62,12 @@ public final class MemoryBudget {
     private final long budgetBytes;
     private final Map<Resource, ResourceLedger> ledgers = new EnumMap<>(Resource.class);
     private final ResourceRegistry resources = new ResourceRegistry();
+    /** Contains the {@link MemorySamples} of all loops. */
+    final ResourceLedger sampled = new ResourceLedger(Resource.MESSAGE_MEMORY, 0);
+
+    /** Equals {@link #usedBytes}, for other threads. */
+    private final ConcurrentCounter publishedBytes = new ConcurrentCounter();
+
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private @Nullable UnsentMessageBudget unsent;
@@ -87,12 +94,22 @@ public final class MemoryBudget {
         limits.capacities().forEach((resource, bytes) -> ledgers.put(resource, resources.newLedger(resource, bytes)));
         this.home = home;
         this.logTimer = new OneShotTimer(home);
+        resources.register(Resource.MESSAGE_MEMORY, this::usage);
+        resources.register(Resource.INPUT_MEMORY,
+                () -> InputBudget.usage(loops.stream().map(LoopMemoryTracker::input).toList()));
+    }
+
+    private ResourceUsage usage() {
+        ResourceUsage samples = sampled.usage();
+        return new ResourceUsage(Resource.MESSAGE_MEMORY, budgetBytes, Math.max(0, publishedBytes.sum()),
+                samples.denials(), samples.holders());
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
     public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters,
             ResourceAlarmMonitor alarms) {
         loops.add(new LoopMemoryTracker(this, loop, queues, counters, alarms));
+        loops.forEach(each -> each.input().updateLimit());
         if (loop == home) {
             unsent = new UnsentMessageBudget(loops.getLast(), counters);
         }
@@ -133,6 +150,7 @@ public final class MemoryBudget {
 
     private void add(long delta, long largeDelta) {
         usedBytes += delta;
+        publishedBytes.add(delta);
         largeBytes += largeDelta;
         if (tight != usedBytes > limits.tightBytes()) {
             tight = !tight;
@@ -245,6 +263,15 @@ public final class MemoryBudget {
     void refreshSessions(Loop here) {
         for (LoopMemoryTracker memory : loops) {
             here.send(memory.loop, memory.alarms::refreshSessions);
+        }
+    }
+
+    /** Makes the other loops scan their holders, whose limits depend on the samples of {@code here}. */
+    void onSamplesChanged(Loop here) {
+        for (LoopMemoryTracker memory : loops) {
+            if (memory.loop != here) {
+                here.send(memory.loop, memory.holders()::onUsageChanged);
+            }
         }
     }
 

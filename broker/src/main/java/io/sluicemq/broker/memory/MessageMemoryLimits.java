@@ -120,14 +120,9 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     // ---- shares during an alarm
 
-    /** The bytes that one queue, or the transactions of one session, may hold. Fewer do not sustain an alarm. */
-    public long holderShareBytes() {
+    /** Transactions that hold fewer bytes together do not sustain an alarm. */
+    public long significantTransactionBytes() {
         return budgetBytes / 16;
-    }
-
-    /** The bytes that all queues may hold together. */
-    long queueShareBytes() {
-        return budgetBytes / 2;
     }
 
     /** The input that one session may buffer. It exceeds the fair share, which a blocked session cannot release. */

@@ -12,6 +12,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.transaction.SessionTransactions;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -58,7 +59,8 @@ final class SessionAlarmState {
         this.spec = spec;
         this.client = client;
         this.transactionTimeout = new OneShotTimer(context.loop);
-        this.transactions = new SessionTransactions(context, this::refreshLater);
+        this.transactions =
+                new SessionTransactions(context, Objects.requireNonNull(client.holder()), this::refreshLater);
     }
 
     boolean isBlocked() {

@@ -51,7 +51,7 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Holder {
+        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
@@ -82,7 +82,7 @@ public final class SessionProducers
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router, budget::chargeWork);
         this.listener = spec.listener();
-        this.input = context.memory.input().open(host.name(), this);
+        this.input = context.memory.input().open(host.holder().user(spec.user().id()), this);
         this.admission = new AdmissionController(
                 host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
@@ -249,9 +249,9 @@ public final class SessionProducers
             producer.onRouted(route.size());
         }
         if (message.scope() == AddressScope.RETAINED) {
-message.retainedBy(session.principal().id());
-}
-publisher.publish(new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer));
+            message.retainedBy(session.principal().id());
+        }
+        publisher.publish(new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer));
         return result;
     }
 

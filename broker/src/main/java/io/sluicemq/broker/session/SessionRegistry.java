@@ -14,6 +14,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -32,6 +33,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,7 +65,14 @@ public final class SessionRegistry {
         this.credits = credits;
         this.peers = peers;
         context.alarms.listener(this::refreshAlarms);
-        context.memory.holders().sessions(this::addMemoryHolders, this::addDiskHolders);
+        context.memory.holders().sessions(this::sampleMemory, this::addMemoryHolders, this::addDiskHolders);
+    }
+
+    private void sampleMemory(ObjLongConsumer<Holder> usage) {
+        for (ServerSession session : sessions) {
+            SessionProducers producers = session.producers();
+            usage.accept(session.holder(), producers.alarm().bufferedBytes() + producers.transactions().memoryBytes());
+        }
     }
 
     private void addMemoryHolders(LargestHolders largest) {

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import java.util.LinkedHashSet;
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 public final class SessionTransactions {
 
     private final LoopContext here;
+    private final Holder holder;
     private final Runnable onWithinShare;
     private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
     private @Nullable SlicedTask commits;
@@ -20,8 +22,9 @@ public final class SessionTransactions {
     private long largeMemoryBytes;
 
     /** @param onWithinShare runs when a release ends {@link #exceedsMemoryShare} */
-    public SessionTransactions(LoopContext here, Runnable onWithinShare) {
+    public SessionTransactions(LoopContext here, Holder holder, Runnable onWithinShare) {
         this.here = here;
+        this.holder = holder;
         this.onWithinShare = onWithinShare;
     }
 
@@ -68,8 +71,8 @@ public final class SessionTransactions {
 
     /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
     public boolean exceedsMemoryShare() {
-        return here.alarms.hasMemoryAlarm()
-                && memoryBytes - largeMemoryBytes > here.memory.holders().transactionShareBytes();
+        return here.alarms.hasMemoryAlarm() && memoryBytes > 0
+                && memoryBytes - largeMemoryBytes > here.memory.holders().transactionShareBytes(holder);
     }
 
     /** Pages out the transactions that grew while more memory was available. */
@@ -84,7 +87,7 @@ public final class SessionTransactions {
 
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
     public void abortHolders() {
-        long significantBytes = here.memory.budget().limits().holderShareBytes();
+        long significantBytes = here.memory.budget().limits().significantTransactionBytes();
         boolean holdsMemory = exceedsMemoryShare()
                 || (here.alarms.hasMemoryAlarm()
                         && here.memory.budget().transactionBytes().sum() > significantBytes);
@@ -95,7 +98,7 @@ public final class SessionTransactions {
                 buffer.abort(
                         "bytes in transactions during a memory alarm",
                         "limits.message-memory",
-                        here.memory.holders().transactionShareBytes());
+                        here.memory.holders().transactionShareBytes(holder));
             }
         }
     }

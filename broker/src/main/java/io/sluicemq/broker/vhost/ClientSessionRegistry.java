@@ -281,31 +281,31 @@ public final class ClientSessionRegistry {
     }
 
     /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
-public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
-return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
-if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
-return null;
-}
-if (!dryRun) {
-end(session);
-}
-return session.id;
-}).thenCompose(ended -> {
-CompletableFuture<Integer> result = new CompletableFuture<>();
-// The barrier lets the queues' loops finish their deletions.
-loop().execute(() -> host.home().afterAllLoops(
-() -> host.home().whenDurable(() -> result.complete(ended.size()))));
-return result;
-});
-}
+    public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
+        return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
+            if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
+                return null;
+            }
+            if (!dryRun) {
+                end(session);
+            }
+            return session.id;
+        }).thenCompose(ended -> {
+            CompletableFuture<Integer> result = new CompletableFuture<>();
+            // The barrier lets the queues' loops finish their deletions.
+            loop().execute(() -> host.home().afterAllLoops(
+                    () -> host.home().whenDurable(() -> result.complete(ended.size()))));
+            return result;
+        });
+    }
 
-private boolean isIdle(ClientSession session, Duration idle) {
-long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
-return session.holder == null && sessions.get(session.state.clientId()) == session
-&& Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
-}
+    private boolean isIdle(ClientSession session, Duration idle) {
+        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
+        return session.holder == null && sessions.get(session.state.clientId()) == session
+                && Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
+    }
 
-Collection<ClientSession> all() {
+    Collection<ClientSession> all() {
         return sessions.values();
     }
 

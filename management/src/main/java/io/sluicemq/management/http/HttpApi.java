@@ -136,7 +136,7 @@ public final class HttpApi {
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server, links).routes());
         routes.addAll(links.routes());
         routes.addAll(new XaHttpRoutes(broker).routes());
-routes.addAll(new SessionHttpRoutes(broker).routes());
+        routes.addAll(new SessionHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
         routes.addAll(new HistoryHttpRoutes(broker, server).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());

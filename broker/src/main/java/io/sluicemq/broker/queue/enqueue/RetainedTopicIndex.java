@@ -53,10 +53,10 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final LastValueIndex index;
     private final Map<Watch, Set<TopicCursor>> cursors = new HashMap<>(0);
     /** The share to which each topic is charged, which is that of the user who created it. */
-private final Map<Object, Share> charges = new HashMap<>(0);
+    private final Map<Object, Share> charges = new HashMap<>(0);
 
-private final Map<String, Share> sharesByUser = new HashMap<>(0);
-private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
+    private final Map<String, Share> sharesByUser = new HashMap<>(0);
+    private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
 
     /** The bytes that a replacement releases, for each topic that has a message. Producers' loops read it. */
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
@@ -69,33 +69,35 @@ private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
     }
 
     /** @param user null for pins, and for a message whose record does not name its user */
-private Share memory(@Nullable String user) {
-return queue.services.topologyMemory().user(user == null ? "" : user).address(queue.name());
-}
+    private Share memory(@Nullable String user) {
+        return queue.services.topologyMemory().user(user == null ? "" : user).address(queue.name());
+    }
 
-private static long bytesOf(Object topic) {
-return ENTRY_BYTES + 2L * topic.toString().length();
-}
+    private static long bytesOf(Object topic) {
+        return ENTRY_BYTES + 2L * topic.toString().length();
+    }
 
-private void chargePins(String topic, int pins) {
-memory(null).acquire(pins * bytesOf(topic));
-}
+    private void chargePins(String topic, int pins) {
+        memory(null).acquire(pins * bytesOf(topic));
+    }
 
-private void releaseTopic(Object topic) {
-Share share = Objects.requireNonNull(charges.remove(topic));
-share.release(bytesOf(topic));
-if (share.used() == 0) {
-sharesByUser.remove(share.holder().nameOf(Holder.Kind.USER));
-}
-}
+    private void releaseTopic(Object topic) {
+        Share share = Objects.requireNonNull(charges.remove(topic));
+        share.release(bytesOf(topic));
+        if (share.used() == 0) {
+            sharesByUser.remove(share.holder().nameOf(Holder.Kind.USER));
+        }
+    }
 
-private @Nullable BrokerError checkMemory(@Nullable String user) {
-return memory(user).fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory(user));
-}
+    private @Nullable BrokerError checkMemory(@Nullable String user) {
+        return memory(user).fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory(user));
+    }
 
     @Override
     public @Nullable BrokerError checkCapacity(Message message) {
-        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory(message.retainedBy());
+        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0
+                ? null
+                : checkMemory(message.retainedBy());
     }
 
     @Override
@@ -110,13 +112,13 @@ return memory(user).fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory(
     }
 
     void onKeysChanged(Object topic, int entries, @Nullable String user) {
-if (entries < 0) {
-releaseTopic(topic);
-} else {
-Share share = sharesByUser.computeIfAbsent(user == null ? "" : user, this::memory);
-charges.put(topic, share);
-share.acquire(bytesOf(topic));
-}
+        if (entries < 0) {
+            releaseTopic(topic);
+        } else {
+            Share share = sharesByUser.computeIfAbsent(user == null ? "" : user, this::memory);
+            charges.put(topic, share);
+            share.acquire(bytesOf(topic));
+        }
         sizes.publish(sizes.get().remove(topic));
     }
 
@@ -157,7 +159,7 @@ share.acquire(bytesOf(topic));
         if (replacedBytes(topic) < 0 && !pinsByTopic.containsKey(topic)
                 && values.remove(topic) instanceof Value empty) {
             releaseTopic(topic);
-index.remove(empty);
+            index.remove(empty);
         }
     }
 
