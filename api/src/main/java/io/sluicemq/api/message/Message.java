@@ -149,7 +149,7 @@ public sealed class Message {
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
-        copy.rare = new RareFields(List.of(), nodes, null, null);
+        copy.rare = new RareFields(List.of(), nodes, null, null, null);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
 
