@@ -55,6 +55,13 @@ final class ConsumerMemoryTracker {
         }
     }
 
+    /** A connection is a separate holder for each queue, so that its backlog from one does not stop the others. */
+    private Holder holderOf(@Nullable ConnectionIdentity client) {
+        return client != null && client.holder() instanceof Holder connection
+                ? new Holder(connection.parent(), connection.kind(), connection.name() + " on queue " + queue.name())
+                : queue.holder;
+    }
+
     private UnackedAllowance allowance(QueueConsumer consumer) {
         if (consumer.allowance == null) {
             if (allowances == null) {
@@ -62,7 +69,7 @@ final class ConsumerMemoryTracker {
             }
             consumer.allowance = allowances.computeIfAbsent(
                     consumer.client(), client -> queue.services.newAllowance(
-                            client != null && client.holder() instanceof Holder holder ? holder : queue.holder,
+                            holderOf(client),
                             this::resume));
             consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
         }

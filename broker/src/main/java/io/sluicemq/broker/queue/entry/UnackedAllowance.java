@@ -91,6 +91,9 @@ public final class UnackedAllowance {
     private boolean ensureCapacity() {
         while (usedBytes >= MIN_BYTES + reservedBytes) {
             long block = blockBytes();
+            if (block > share.headroom()) {
+                block = MIN_BYTES;
+            }
             if (!share.acquireOrWait(block, retryLater)) {
                 return false;
             }
