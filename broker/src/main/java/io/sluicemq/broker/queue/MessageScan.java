@@ -125,7 +125,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         return matches.size() >= maxMatches || matchedBytes >= MAX_SLICE_BYTES || examined >= MAX_SLICE_EXAMINED;
     }
 
-    /** Returns false if the scan continues in another task, or has failed. */
+    /** Returns false if the scan continues in another task. */
     private boolean examineBatch(boolean firstIsPaid) {
         for (boolean paid = firstIsPaid; !batch.isEmpty() && !isSliceFull(); paid = false) {
             Candidate candidate = batch.element();
@@ -147,11 +147,6 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     }
 
     private boolean pay(long cost, boolean paid) {
-        if (cost > MessageFilter.MAX_COST) {
-            reply(new BrokerError.LimitReached(
-                    "matching work", queue.name(), queue.account().virtualHost(), MessageFilter.MAX_COST));
-            return false;
-        }
         if (paid || queue.services.matching().tryCharge(cost + MESSAGE_COST)) {
             return true;
         }

@@ -31,7 +31,6 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.address.SessionAddressOperations;
-import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
 import io.sluicemq.broker.bridge.BridgeSession;
 import io.sluicemq.broker.bridge.SessionBridgeOperations;
@@ -115,7 +114,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.consumers = new SessionConsumers(this, registry, budget, authorizer, protocol);
         this.addresses = new SessionAddressOperations(
                 this, this, host, authorizer::permissions,
-                (exchange, key) -> producers.routeFor(RouteProbe.of(exchange, key)).targets());
+                (exchange, key) -> producers.routeOfAddress(exchange, key).targets());
     }
 
     @Override

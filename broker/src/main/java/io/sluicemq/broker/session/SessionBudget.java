@@ -32,6 +32,7 @@ final class SessionBudget implements ConnectionMemory {
     private long usedBytes;
     private long fanOutCost;
     private boolean yielding;
+    private int yields;
     private boolean closed;
 
     SessionBudget(SessionRegistry registry, SessionSpec spec, Share hostMemory) {
@@ -94,11 +95,24 @@ final class SessionBudget implements ConnectionMemory {
             return;
         }
         yielding = true;
-        spec.listener().onYield(true);
+        beginYield();
         registry.context.matching.defer(cost, () -> {
             yielding = false;
-            spec.listener().onYield(false);
+            endYield();
         });
+    }
+
+    /** Pauses the connection's input until the corresponding {@link #endYield}. */
+    void beginYield() {
+        if (yields++ == 0) {
+            spec.listener().onYield(true);
+        }
+    }
+
+    void endYield() {
+        if (--yields == 0) {
+            spec.listener().onYield(false);
+        }
     }
 
     /** Charges a publish to several queues, whose work the size of a socket read does not bound. */

@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
@@ -42,7 +43,7 @@ public final class LocalTransaction implements Transaction {
 
         AdmissionController admission();
 
-        /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
+        /** Authorizes and routes a message; returns a {@link RoutingResult}, a pending result or a refusal. */
         PublishResult route(Message message);
 
         SessionTransactions transactions();
@@ -83,6 +84,9 @@ public final class LocalTransaction implements Transaction {
     final LoopContext here;
     private final TransactionIdleTimer idleTimer;
     private TransactionBuffer uncommitted;
+
+    /** The latest publish if its route is not known yet, which a commit or rollback must follow. */
+    private @Nullable PendingPublishResult routing;
     /** Set if an XA branch takes over the admitted commit. */
     @Nullable
     Consumer<AdmittedTransaction> onAdmitted;
@@ -119,12 +123,35 @@ public final class LocalTransaction implements Transaction {
             return PublishResult.DIRECT_REPLY;
         }
         PublishResult found = session.route(message);
-        if (found instanceof RoutingResult route && route.size() > 0) {
-            uncommitted.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
-        } else if (found == PublishResult.REQUEST) {
-            uncommitted.addReply(message);
+        TransactionBuffer buffer = uncommitted;
+        if (found instanceof PendingPublishResult pending) {
+            routing = pending;
+            pending.whenKnown(known -> {
+                routing = routing == pending ? null : routing;
+                add(buffer, message, known);
+            });
+        } else {
+            add(buffer, message, found);
         }
         return found;
+    }
+
+    private void add(TransactionBuffer buffer, Message message, PublishResult found) {
+        if (found instanceof RoutingResult route && route.size() > 0) {
+            buffer.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
+        } else if (found == PublishResult.REQUEST) {
+            buffer.addReply(message);
+        } else if (found == PendingPublishResult.CANCELLED) {
+            buffer.fail(new BrokerError.Unavailable("connection closed while a message was being routed"));
+        }
+    }
+
+    private void afterRouting(Runnable action) {
+        if (routing == null) {
+            action.run();
+        } else {
+            routing.whenKnown(_ -> action.run());
+        }
     }
 
     @Override
@@ -178,18 +205,20 @@ public final class LocalTransaction implements Transaction {
 
     @Override
     public void rollback() {
-        reset().discard();
+        afterRouting(reset()::discard);
     }
 
     @Override
     public void commit(Callback<@Nullable Void> callback) {
         List<PendingSettlement> acks = settlements;
         TransactionBuffer buffer = reset();
-        if (buffer.failure() instanceof BrokerError failure) {
-            callback.onFailure(failure);
-        } else {
-            CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
-        }
+        afterRouting(() -> {
+            if (buffer.failure() instanceof BrokerError failure) {
+                callback.onFailure(failure);
+            } else {
+                CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
+            }
+        });
     }
 
     /**

@@ -275,7 +275,7 @@ final class TransactionBuffer {
         fail(new BrokerError.LimitReached(resource, setting, session.host().name(), limit));
     }
 
-    private void fail(BrokerError error) {
+    void fail(BrokerError error) {
         failure = error;
         here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
         if (abortCommit == null) {

@@ -49,7 +49,7 @@ public final class CreditReservation implements ProducerCredits {
 
         AdmissionController admission();
 
-        /** Routes by exchange and key only, ignoring filters and permissions. */
+        /** Routes without evaluating filters or permissions. An index may omit queues with a selector. */
         RoutingResult routeFor(Message probe);
 
         boolean isResourceAlarmActive();

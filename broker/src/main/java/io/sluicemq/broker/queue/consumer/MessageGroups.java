@@ -145,7 +145,7 @@ public final class MessageGroups {
             return consumer;
         }
         QueueConsumer chosen = consumer;
-        for (QueueConsumer each : consumers.all()) {
+        for (QueueConsumer each : consumers.awake()) {
             if (each.groups < chosen.groups
                     && !each.browses()
                     && each.rank() == consumer.rank()

@@ -32,9 +32,6 @@ public final class Dispatcher {
     private final PendingGets gets;
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
-    /** Null if the queue has no selector. */
-    private final @Nullable DeferredSelector selector;
-
     private final SelectorScanner scanner;
     private final QueuePager pager;
     private boolean dispatching;
@@ -49,7 +46,6 @@ public final class Dispatcher {
         this.scanner = new SelectorScanner(queue, pager, this);
         this.gets = new PendingGets(queue, this);
         this.consumerMemory = new ConsumerMemoryTracker(queue, this::dispatch);
-        this.selector = queue.options().filter() == null ? null : new DeferredSelector(queue, this::onReadCompleted);
     }
 
     /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
@@ -114,7 +110,7 @@ public final class Dispatcher {
     }
 
     private boolean dispatchOne() {
-        boolean headResident = head() != null;
+        boolean headResident = queue.ready.first() != null;
         boolean grouped = queue.groups.anyReady();
         if (!headResident && (queue.ready.size() == 0 || !grouped && !queue.consumers.hasFiltering())) {
             return false;
@@ -130,8 +126,9 @@ public final class Dispatcher {
                 // All resident messages had expired; keep the consumer available for the next page-in.
                 queue.consumers.offer(consumer);
             }
-            // A filtering consumer rejoins the rotation after the next enqueue or read.
-            consumer.mayMatch &= !filters || consumer.isScanPending();
+            if (filters && !consumer.isScanPending()) {
+                queue.consumers.onCaughtUp(consumer); // it rejoins the rotation after the next enqueue or read
+            }
             return true;
         }
         if (!filters && !(consumer.linkRule == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
@@ -155,20 +152,11 @@ public final class Dispatcher {
         return true;
     }
 
-    private @Nullable QueueEntry head() {
-        return selector == null ? queue.ready.first() : selector.firstMatch();
-    }
-
-    /** Returns whether dispatch waits for the queue's selector to be evaluated. */
-    public boolean awaitsSelector() {
-        return selector != null && selector.isWaiting();
-    }
-
     @Nullable
     QueueEntry nextUnexpired() {
-        QueueEntry entry = head();
+        QueueEntry entry = queue.ready.first();
         while (entry != null && removeIfUntimely(entry)) {
-            entry = head();
+            entry = queue.ready.first();
         }
         return entry;
     }
@@ -217,9 +205,9 @@ public final class Dispatcher {
             requestCredit(active);
             return;
         }
-        List<QueueConsumer> all = queue.consumers.all();
-        for (int i = 0; i < all.size(); i++) {
-            requestCredit(all.get(i));
+        // A grant from this loop changes the list.
+        for (QueueConsumer consumer : queue.consumers.awake().toArray(QueueConsumer[]::new)) {
+            requestCredit(consumer);
         }
     }
 
@@ -227,7 +215,7 @@ public final class Dispatcher {
     private void requestCredit(QueueConsumer consumer) {
         boolean scans = consumer.filters() || queue.groups.anyReady();
         boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
-        if (scans ? consumer.mayMatch : headAvailable && !awaitsSelector()) {
+        if (scans ? consumer.mayMatch : headAvailable) {
             consumer.requestCredit(queue.loop());
         }
     }
@@ -242,10 +230,9 @@ public final class Dispatcher {
         return queue.consumers.hasUnfiltered() || needsHead();
     }
 
-    /** Returns whether a get needs the first message, or the queue's selector, which discards only at the head. */
+    /** Returns whether a get needs the first message. */
     public boolean needsHead() {
-        return !gets.isEmpty() || selector != null && queue.consumers.hasNonBrowsing()
-                && !queue.consumers.hasUnfiltered();
+        return !gets.isEmpty();
     }
 
     private void take(QueueEntry entry, QueueConsumer consumer) {
@@ -311,7 +298,7 @@ public final class Dispatcher {
         QueueConsumer receiver = scanner.findReceiver(entry, level, queue.consumers);
         dispatching = false;
         if (receiver != null) {
-            queue.ready.takeSequence(level);
+            queue.consumers.onAppended(queue, message, level, queue.ready.takeSequence(level));
             entry.position = position;
             entry.share = share;
             queue.memory.retain(message);
@@ -507,9 +494,6 @@ public final class Dispatcher {
         if (queue.ready.size() == 0 || !consumer.hasDemand() || !queue.consumers.isEligible(consumer)
                 || queue.dequeue.isDeadLetterBacklogFull()) {
             return true;
-        }
-        if (awaitsSelector()) {
-            return false;
         }
         // With an open window it has already received every resident match.
         if (consumer.isScanPending() && consumer.isWindowOpen()) {

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
@@ -60,13 +59,8 @@ final class SelectorScanner {
 
     /** Pays for evaluating the message, or returns true and continues the consumer's scan on its next turn. */
     private boolean mustYield(QueueConsumer consumer, QueueEntry entry) {
-        long cost = Math.min(queue.groups.cost(consumer, entry), MessageFilter.MAX_COST);
+        long cost = queue.groups.cost(consumer, entry);
         if (cost < MIN_COUNTED_COST) {
-            return false;
-        }
-        if (consumer.filterCost(entry) > MessageFilter.MAX_COST) {
-            queue.services.limitAudit().accept("selector of consumer '" + consumer.spec().tag() + "' on " + queue
-                    + " over the matching work limit; the consumer skips the message");
             return false;
         }
         ConsumerCursor cursor = consumer.cursor();
@@ -219,8 +213,9 @@ final class SelectorScanner {
     @Nullable
     QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
         QueueConsumer receiver = null;
-        for (int i = 0; i < consumers.size(); i++) {
-            QueueConsumer consumer = consumers.roundRobin(i);
+        consumers.wakeFor(entry);
+        QueueConsumer[] candidates = consumers.roundRobin();
+        for (QueueConsumer consumer : candidates) {
             if (!isCaughtUp(consumer, level, entry.sequence) || isOutranked(consumer, receiver)) {
                 continue;
             }
@@ -238,8 +233,8 @@ final class SelectorScanner {
                 }
             }
         }
-        for (int i = 0; receiver != null && i < consumers.size(); i++) {
-            QueueConsumer consumer = consumers.roundRobin(i);
+        for (int i = 0; receiver != null && i < candidates.length; i++) {
+            QueueConsumer consumer = candidates[i];
             if (!consumer.browses() && isCaughtUp(consumer, level, entry.sequence)) {
                 consumer.cursor().markScanned(level, entry.sequence);
             }

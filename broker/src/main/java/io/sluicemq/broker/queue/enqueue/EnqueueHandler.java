@@ -76,8 +76,7 @@ public final class EnqueueHandler {
             return rejection;
         }
         add(message, position, share);
-        if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()
-                && !dispatcher.awaitsSelector()) {
+        if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()) {
             queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }
         return null;
@@ -183,7 +182,9 @@ public final class EnqueueHandler {
             return;
         }
         pager.topics().onAppending(message, level);
+        long sequence = queue.ready.nextSequence(level);
         if (pager.tryAppend(level, position, share, message, expiresAt)) {
+            onAppended(message, level, sequence);
             queue.pending.onAdded(message.bodyBytes(), expiresAt);
             if (lastValues != null) {
                 lastValues.onAppended(message, level, position);
@@ -202,6 +203,7 @@ public final class EnqueueHandler {
         entry.waited = waited;
         queue.memory.retain(message);
         queue.pending.append(entry);
+        onAppended(message, level, entry.sequence);
         if (lastValues != null) {
             lastValues.onAppended(message, level, position);
         }
@@ -214,6 +216,10 @@ public final class EnqueueHandler {
             overflow.dropOverflow();
             pager.trim();
         }
+    }
+
+    private void onAppended(Message message, int level, long sequence) {
+        queue.consumers.onAppended(queue, message, level, sequence);
     }
 
     void onDue(ScheduledMessage entry) {

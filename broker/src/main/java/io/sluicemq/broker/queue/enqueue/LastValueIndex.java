@@ -170,8 +170,7 @@ public final class LastValueIndex {
         Object key =
                 retains() ? topicOf(message) : DuplicateId.ofHeader(message.format().selectorValue(message, header));
         Value value = new Value(level, sequence, message.publishedMillis(), location);
-        // A message that the queue's selector may still discard must not replace another.
-        if (key == null || !isReady(value) || queue.options().deferredCost(message) > 0) {
+        if (key == null || !isReady(value)) {
             return;
         }
         Value other = values.put(key, value);

@@ -1,18 +1,14 @@
 package io.sluicemq.broker.queue.entry;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -80,6 +76,12 @@ public final class QueueConsumer {
     /** For a scanning consumer: whether unscanned messages may exist. */
     public boolean mayMatch = true;
     public boolean inRotation;
+
+    /** Its position in the order of subscription, from 1. */
+    public long number;
+
+    /** Whether only the messages that an index finds for its selector are offered to it. */
+    public boolean idle;
 
     /** Its own {@code x-consumer-timeout}; 0 if the timeout of the queue applies. */
     public final long timeoutMillis;
@@ -216,21 +218,10 @@ public final class QueueConsumer {
         return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly();
     }
 
-    /** Returns the {@link MessageFilter#cost} of the selectors. */
-    public long filterCost(QueueEntry entry) {
-        return queueSelectorCost(entry) + (spec.filter() == null ? 0 : spec.filter().cost(entry.message));
-    }
-
-    /** Returns 0 also for a message that passes the queue's selector unevaluated, rather than being lost. */
-    private static long queueSelectorCost(QueueEntry entry) {
-        QueueOptions options = entry.queue.options();
-        long cost = options.deferredCost(entry.message);
-        return cost > MessageFilter.MAX_COST && !options.deadLetters(DeadLetterEvent.Reason.REJECTED) ? 0 : cost;
-    }
-
-    /** Returns the work of {@link #matches}, including the constraint, which has no work limit. */
+    /** Returns the work of {@link #matches}, in units of {@link MessageFilter#cost}. */
     public long matchCost(QueueEntry entry) {
-        return filterCost(entry) + linkRuleCost + (constraint == null ? 0 : constraint.cost(entry.message));
+        return (spec.filter() == null ? 0 : spec.filter().cost(entry.message))
+                + linkRuleCost + (constraint == null ? 0 : constraint.cost(entry.message));
     }
 
     /** Applies the constraint, and reports the first message that it excludes. */
@@ -248,14 +239,11 @@ public final class QueueConsumer {
         return allowed;
     }
 
-    /** Applies every condition on what it receives. A selector over the work limit does not match. */
+    /** Applies every condition on what it receives. */
     public boolean matches(QueueEntry entry) {
         Message message = entry.message;
-        QueueOptions options = entry.queue.options();
         return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
-                && filterCost(entry) <= MessageFilter.MAX_COST
-                && (spec.filter() == null || spec.filter().matches(message))
-                && (queueSelectorCost(entry) == 0 || requireNonNull(options.filter()).matches(message))
+                && (spec.filter() == null || spec.filter().matches(entry.queue.propertiesOf(message)))
                 && !entry.isRefusedBy(this)
                 && canReceive(entry)
                 && (linkRule == null || linkRule.test(entry));

@@ -5,6 +5,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -29,6 +30,9 @@ public interface QueueEntryOwner {
 
     /** Returns the account in which publishers reserve capacity before they enqueue. */
     CapacityAccount account();
+
+    /** Returns the decoded properties of a message, which the queue's selectors share. Call on the queue's loop. */
+    MessageProperties propertiesOf(Message message);
 
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();

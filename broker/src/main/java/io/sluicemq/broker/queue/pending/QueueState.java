@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -29,6 +30,7 @@ import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import java.lang.ref.WeakReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -76,6 +78,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     private final CapacityAccount account;
     private SteadyClock clock;
 
+    /** The message that was matched last. The reference is weak, because the message may have left message memory. */
+    private @Nullable WeakReference<MessageProperties> matched;
+
     @SuppressWarnings("this-escape") // the two parts read only fields that are already set
     protected QueueState(
             QueueDefinition definition, QueueServices services, QueueJournal journal, DeadLetterSink deadLetters) {
@@ -95,7 +100,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.ready = new ReadyMessages(definition.options().maxPriority(), definition.options().priorityOffset());
         this.expiryIndex = new ExpiryIndex(ready);
         this.journaled = new JournaledMessages(ready, unacked);
-        this.consumers = new QueueConsumers(definition.options().singleActiveConsumer());
+        this.consumers = new QueueConsumers(definition.options().singleActiveConsumer(), ready);
         this.undeliverable = new UndeliverableHereIndex(consumers);
         this.holder = definition.holder();
         this.groups = new MessageGroups(consumers, services.topologyMemory().ledger().share(holder));
@@ -141,6 +146,16 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     }
 
     @Override
+    public final MessageProperties propertiesOf(Message message) {
+        MessageProperties properties = matched == null ? null : matched.get();
+        if (properties == null || properties.message() != message) {
+            properties = new MessageProperties(message);
+            matched = new WeakReference<>(properties);
+        }
+        return properties;
+    }
+
+    @Override
     public final String toString() {
         return "queue '" + name + "' in vhost '" + account.virtualHost() + "'";
     }
@@ -179,7 +194,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether it holds messages for a prepared XA branch. */
     public abstract boolean hasPrepared();
 
-    /** Returns whether a get or the selector of the queue needs the first message. */
+    /** Returns whether a get needs the first message. */
     public abstract boolean needsHead();
 
     /** Removes a consumer; its deliveries stay unsettled. */

@@ -9,6 +9,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionDetails;
@@ -236,6 +237,16 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         PublishCompletion completion =
                 confirms == null || transaction != null ? null : new PublishCompletion(this, confirms.nextSequence());
         PublishResult result = producer.publish(message, completion, transaction);
+        if (result instanceof PendingPublishResult pending) {
+            pending.whenKnown(
+                    known -> onRouted(message, channel.sendsConfirms() ? known : pending, completion, transaction));
+        } else {
+            onRouted(message, result, completion, transaction);
+        }
+    }
+
+    private void onRouted(Message message, PublishResult result, @Nullable PublishCompletion completion,
+            @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         if (completion == null) {
             confirmImmediately(result);
         } else {

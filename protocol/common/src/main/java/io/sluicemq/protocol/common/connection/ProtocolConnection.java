@@ -382,6 +382,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         } else {
             pauses.remove(WaitReason.YIELDING);
             resumeChannels();
+            continueCloseLater();
         }
     }
 
@@ -550,7 +551,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
     public final void continueClose() {
         if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()
-                && !pauses.has(WaitReason.JOURNAL_CAPACITY)) {
+                && !pauses.has(WaitReason.JOURNAL_CAPACITY) && !pauses.has(WaitReason.YIELDING)) {
             release();
         }
     }
