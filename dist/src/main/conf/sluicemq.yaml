@@ -166,6 +166,10 @@ users:
     #max-queues: none
     # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
+    # Maximum messages per second that the user publishes, over all connections.
+    #max-publish-rate: none
+    # Maximum bytes of headers and bodies per second that the user publishes, over all connections.
+    #max-publish-byte-rate: none
 
 # [Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.
 groups:
@@ -209,6 +213,10 @@ groups:
     #max-queues: none
     # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
+    # Maximum messages per second that the user publishes, over all connections.
+    #max-publish-rate: none
+    # Maximum bytes of headers and bodies per second that the user publishes, over all connections.
+    #max-publish-byte-rate: none
 
 # File of users managed by `sluicemq user`, with salted password hashes. If unset, `users.yaml` in the data
 # directory is used if it exists.
@@ -488,6 +496,12 @@ address-settings:
     # traffic, and otherwise reject the producer's further blocked publishes. Defaults to `pause` if no
     # matching entry sets it.
     #uncooperative-producers: pause
+    # Maximum messages per second that all producers of an address publish together.
+    #max-publish-rate: 1000
+    # Maximum bytes of headers and bodies per second that all producers of an address publish together.
+    #max-publish-byte-rate: 10MiB
+    # Maximum messages per second that a queue or subscription delivers to all its consumers together.
+    #max-dispatch-rate: 1000
     # Maximum size of the messages that a new consumer prefetches; 0 for one message at a time. If unset, only
     # the client limits its prefetch.
     #default-consumer-window-size: 64KiB
@@ -634,6 +648,10 @@ virtual-host-limits:
     #max-queues: 10000
     # Maximum message size in the virtual host. `limits.max-message-size` also applies.
     #max-message-size: 1MiB
+    # Maximum messages per second that all producers of the virtual host publish together.
+    #max-publish-rate: 1000
+    # Maximum bytes of headers and bodies per second that all producers of the virtual host publish together.
+    #max-publish-byte-rate: 10MiB
 
 # Links that send messages to another broker; see [links](../guides/links.md).
 bridges:

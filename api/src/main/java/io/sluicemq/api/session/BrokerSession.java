@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.LoopTimeScheduler;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -81,6 +82,9 @@ public interface BrokerSession extends ConnectionIdentity {
     void onChannelsChanged(int delta);
 
     ConnectionMemory connectionMemory();
+
+    /** Returns the meter of the time that this connection uses on its event loop. */
+    LoopTimeScheduler.Meter loopTime();
 
     /** Begins a transaction whose timeout closes the connection. */
     Transaction beginTransaction();

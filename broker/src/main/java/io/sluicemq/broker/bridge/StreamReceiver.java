@@ -19,6 +19,7 @@ import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -498,6 +499,11 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             // Credit that reserves nothing is also granted to the next link, which could add to the excess.
             return overdraws && account.canEverFit(message.sizeBytes(), 1)
                     && (CreditReservation.reservesIn(target().queue().account()) || !hasMaxExcess(account));
+        }
+
+        @Override
+        public boolean tryExceed(PublishRateLimit limit) {
+            return full != null && full.tryExceed(limit, message);
         }
 
         @Override

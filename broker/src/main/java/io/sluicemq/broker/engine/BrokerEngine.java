@@ -25,6 +25,7 @@ import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.LoopTimeScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceRegistry;
@@ -75,6 +76,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
@@ -133,6 +135,8 @@ public final class BrokerEngine implements BridgeBroker {
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
+        List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.time).toList();
+        resources().register(Resource.EVENT_LOOP_TIME, () -> LoopTimeScheduler.usageOf(times));
         queueIds.add(1 + store.recovery().highestQueueId());
         Map<String, TopologyRecord.HostPlaced> initial = new LinkedHashMap<>();
         config.virtualHosts().forEach(name -> initial.put(name, unplaced(name)));
@@ -549,6 +553,7 @@ public final class BrokerEngine implements BridgeBroker {
         host.usage().connections().limit(next.maxConnections());
         host.usage().queues().limit(next.maxQueues());
         host.usage().messageBytes().set(next.maxMessageBytes());
+        host.usage().publishRate().setRate(next.publishRate());
     }
 
     /**

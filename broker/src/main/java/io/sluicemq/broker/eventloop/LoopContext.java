@@ -5,6 +5,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.base.resource.LoopTimeScheduler;
 import io.sluicemq.broker.body.LoopBodyStore;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -38,6 +39,7 @@ public final class LoopContext {
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;
     public final WorkScheduler matching;
+    public final LoopTimeScheduler time;
     public final BlockedProducerGate.Listener gateListener;
     /** Shared by all loops. */
     public final DuplicateIdStore duplicateIds;
@@ -72,6 +74,7 @@ public final class LoopContext {
         this.crossLoop = new CrossLoopBackpressure(loop, loops.size(), journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
+        this.time = new LoopTimeScheduler(loop);
     }
 
     public BrokerJournal journal() {

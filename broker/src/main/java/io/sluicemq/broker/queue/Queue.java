@@ -13,8 +13,11 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
@@ -51,6 +54,8 @@ public final class Queue {
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
     private final QueueAlarmState alarm = new QueueAlarmState();
+    private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
+            new SnapshotRef<@Nullable PublishRateLimit>(null);
     private @Nullable QueueLocks lockHolder;
 
     public Queue(QueueDefinition definition, QueueHost host) {
@@ -97,6 +102,23 @@ public final class Queue {
         parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
+        parts.dispatcher.setMaxRate(settings.dispatchRateOf(spec()));
+        RateLimiter.Rate rate = settings.publishRateOf(spec());
+        if (publishRate() instanceof PublishRateLimit limit) {
+            limit.limiter().setRate(rate);
+        } else if (rate.isLimited()) {
+            publishRate.publish(PublishRateLimit.of("queue '" + name() + "'", rate));
+        }
+    }
+
+    /** Returns null if the queue has never had a rate limit for its producers. May be called on any loop. */
+    public @Nullable PublishRateLimit publishRate() {
+        return publishRate.get();
+    }
+
+    /** Returns its {@code max-dispatch-rate} if consumers wait for that, and otherwise 0. May be called on any loop. */
+    public long limitingDispatchRate() {
+        return parts.dispatcher.limitingRate();
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */

@@ -145,8 +145,8 @@ final class PublishHandler {
         credit.onRouted(route);
         if (mustFollow(publish)) {
             credit.spendBlocked();
-        } else if (multicast != null && !multicast.copies().isEmpty()) {
-            credit.spendUnreserved(); // credit covers one topic
+        } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(publish)) {
+            credit.spendUnreserved(); // credit covers one topic, and no rate limit
         } else {
             boolean[] reserved = credit.spend(message.sizeBytes(), route, multicast == null ? null : multicast.own());
             if (reserved != null) {
@@ -163,7 +163,8 @@ final class PublishHandler {
     /** Stores a publish that needs no admission request: its route is unlimited, or one queue with free capacity. */
     private boolean tryAtOnce(RoutedPublish publish) {
         RoutingResult route = publish.route();
-        if (publish.multicast() != null || blockingAlarm(publish) != null || mustFollow(publish)) {
+        if (publish.multicast() != null || blockingAlarm(publish) != null || mustFollow(publish)
+                || hasRateLimit(publish)) {
             return false;
         }
         if (!route.isLimited()) {
@@ -184,6 +185,10 @@ final class PublishHandler {
 
     private Object orderScope(RoutedPublish publish) {
         return Objects.requireNonNullElse(publish.producer(), this);
+    }
+
+    private boolean hasRateLimit(RoutedPublish publish) {
+        return admission.rateLimitsOf(publish.message(), publish.route()) != null;
     }
 
     private boolean mustFollow(RoutedPublish publish) {

@@ -28,6 +28,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.LoopTimeScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.address.SessionAddressOperations;
@@ -72,6 +73,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     private final LoopContext context;
     private final SessionRegistry registry;
     private final SessionBudget budget;
+    private final LoopTimeScheduler.Meter loopTime;
     /** Queues that are deleted when this session closes. */
     private final Set<QueueProxy> ownedQueues = new LinkedHashSet<>();
 
@@ -104,6 +106,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.context = registry.context;
         this.registry = registry;
         this.budget = budget;
+        this.loopTime = context.time.open(host.holder().user(spec.user().name()));
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics.protocol(spec.protocol());
         this.connectedMillis = context.loop.currentTimeMillis();
@@ -135,6 +138,11 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     @Override
     public long connectionId() {
         return connectionId;
+    }
+
+    @Override
+    public LoopTimeScheduler.Meter loopTime() {
+        return loopTime;
     }
 
     @Override
@@ -363,6 +371,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             links.close();
         }
         budget.close();
+        loopTime.close();
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         producers.close();
         consumers.closeReplyAddresses();

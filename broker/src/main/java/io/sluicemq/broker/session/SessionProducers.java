@@ -31,6 +31,7 @@ import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
+import io.sluicemq.broker.admission.SessionRateLimits;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.bridge.BridgeSession;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -93,6 +94,7 @@ public final class SessionProducers
         this.admission = new AdmissionController(
                 host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
+        admission.limitRatesWith(new SessionRateLimits(context, host, host.addressRates(), host.publishRate(), spec));
         this.alarm = new SessionAlarmState(context, spec, session);
         this.publisher = new PublishHandler(this, context, registry.spoolReader);
     }

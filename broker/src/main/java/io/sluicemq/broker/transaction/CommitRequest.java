@@ -15,6 +15,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.NetAdmissionRequest;
 import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RatePermit;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -187,6 +188,14 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         // On a full disk the new messages cannot be paged out, so their size counts too.
         return removed.getCount() > 0 && added.getCount() <= removed.getCount()
                 && (!here.alarms.hasDiskAlarm() || added.getSum() <= removed.getSum());
+    }
+
+    /** An operator's move is a way out of an overload, so it is not limited. */
+    @Override
+    protected void addMessagesTo(RatePermit rates) {
+        if (!transaction.session.isAdmin()) {
+            all.forEach(each -> rates.add(each.messageOrProbe(), each.route.targets(), each.sizeBytes()));
+        }
     }
 
     @Override

@@ -17,7 +17,9 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
+import io.sluicemq.broker.capacity.AddressRateLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -96,6 +98,8 @@ public final class VirtualHost implements RoutingView {
     private final Set<String> deletedExchanges = new HashSet<>();
 
     private final TopicAccountRegistry topicAccounts;
+    private final AddressRateLimits addressRates;
+    private final PublishRateLimit publishRate;
     private final MulticastRecount recount;
     final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
     private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
@@ -136,6 +140,8 @@ public final class VirtualHost implements RoutingView {
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop, limits));
+        this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop);
+        this.publishRate = new PublishRateLimit("virtual host '" + name + "'", usage.publishRate());
         this.recount = new MulticastRecount(this, home.loop);
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         this.topology =
@@ -182,6 +188,14 @@ public final class VirtualHost implements RoutingView {
 
     public ResourceQuotas usage() {
         return usage;
+    }
+
+    public PublishRateLimit publishRate() {
+        return publishRate;
+    }
+
+    public AddressRateLimits addressRates() {
+        return addressRates;
     }
 
     PerNameCounter queuesByUser() {
@@ -497,6 +511,7 @@ public final class VirtualHost implements RoutingView {
             routesChanged();
         }
         topicAccounts.settings(next);
+        addressRates.settings(next);
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
         exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
         slowConsumerSettings.settings(next, table.get());

@@ -241,6 +241,7 @@ class TestBroker {
         boolean mayBeClosed;
         String closedFor;
         boolean awaitsInputMemory;
+        boolean requestsTimeOut;
         Runnable onSpill = () -> {};
 
         TestClient(TestBroker broker, ManualLoop loop) {
@@ -387,6 +388,11 @@ class TestBroker {
                 throw new AssertionError("unexpected close request: " + reason);
             }
             closedFor = reason;
+        }
+
+        @Override
+        public boolean requestsTimeOut() {
+            return requestsTimeOut;
         }
 
         @Override

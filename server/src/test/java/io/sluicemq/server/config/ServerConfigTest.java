@@ -543,7 +543,7 @@ class ServerConfigTest {
                 wrong("virtual-host-limits: [{max-size-messages: 1}]",
                         "1:23: virtual-host-limits[0] has no 'name': expected " + NAME),
                 wrong("virtual-host-limits: [{name: /}]",
-                        "1:23: virtual-host-limits[0] has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues or max-message-size"),
+                        "1:23: virtual-host-limits[0] has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues, max-message-size, max-publish-rate or max-publish-byte-rate"),
                 wrong("virtual-hosts: [orders]\nvirtual-host-limits: [{name: order, max-size-messages: 1}]",
                         "2:30: virtual-host-limits[0].name is 'order', which does not exist: did you mean 'orders'?"),
                 wrong("virtual-host-limits:\n- {name: /, max-size-messages: 1}\n- {name: /, max-size-messages: 2}",

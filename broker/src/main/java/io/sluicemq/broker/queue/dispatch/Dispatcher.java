@@ -9,6 +9,8 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.ShardPath;
@@ -34,9 +36,12 @@ public final class Dispatcher {
     private final ConsumerMemoryTracker consumerMemory;
     private final SelectorScanner scanner;
     private final QueuePager pager;
+    final SnapshotRef<Long> limitingRate = new SnapshotRef<>(0L);
     private boolean dispatching;
     private boolean dispatchAgain;
     private boolean suspended;
+    /** Null unless the queue has had a dispatch rate. */
+    private @Nullable DispatchThrottle throttle;
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
@@ -51,6 +56,34 @@ public final class Dispatcher {
     /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
     public void suspend(boolean suspend) {
         suspended = suspend;
+    }
+
+    /** @param messagesPerSecond may be {@link Quota#UNLIMITED} */
+    public void setMaxRate(long messagesPerSecond) {
+        if (throttle == null && messagesPerSecond != Quota.UNLIMITED) {
+            throttle = new DispatchThrottle(queue, this);
+        }
+        if (throttle != null) {
+            throttle.setRate(messagesPerSecond);
+        }
+    }
+
+    /** Returns the dispatch rate in messages per second if ready messages wait for it, or 0. May be called on any loop. */
+    public long limitingRate() {
+        return limitingRate.get();
+    }
+
+    boolean isThrottled(QueueConsumer consumer) {
+        return throttle != null && throttle.blocks(consumer);
+    }
+
+    long endedPauses() {
+        return throttle == null ? 0 : throttle.endedPauses();
+    }
+
+    /** Returns whether only the dispatch rate may keep a message from the consumer. */
+    boolean awaitsRate(QueueConsumer consumer) {
+        return isThrottled(consumer) && consumer.hasDemand() && queue.ready.size() > 0 && !dispatching && !suspended;
     }
 
     public boolean isSuspended() {
@@ -118,6 +151,10 @@ public final class Dispatcher {
         QueueConsumer consumer = queue.consumers.next(!headResident && !grouped);
         if (consumer == null) {
             return false;
+        }
+        if (throttle != null && throttle.blocks(consumer)) {
+            throttle.offerAfterPause(consumer);
+            return true;
         }
         boolean filters = consumer.filters() || grouped;
         QueueEntry entry = filters ? nextFor(consumer) : nextUnexpired();
@@ -213,6 +250,9 @@ public final class Dispatcher {
 
     /** Skips a consumer without a match: two of them would pass the shared credit back and forth forever. */
     private void requestCredit(QueueConsumer consumer) {
+        if (isThrottled(consumer)) {
+            return;
+        }
         boolean scans = consumer.filters() || queue.groups.anyReady();
         boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
         if (scans ? consumer.mayMatch : headAvailable) {
@@ -244,6 +284,9 @@ public final class Dispatcher {
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
         ShardPath.inheritDeliveries(entry);
+        if (throttle != null) {
+            throttle.onDelivered(consumer);
+        }
         consumer.onDelivered(entry.windowBytes());
         consumerMemory.onDelivered(consumer, entry.message);
         queue.consumers.onDelivered(consumer, queue.groups.anyReady());
@@ -287,7 +330,7 @@ public final class Dispatcher {
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
         if (!queue.consumers.hasFiltering() || queue.groups.anyReady() && queue.consumers.hasUnfiltered()
                 || waited && expiresAt <= queue.clock().millis()
-                || queue.options().lastValueKey() != null
+                || queue.options().lastValueKey() != null || (throttle != null && throttle.isPaused())
                 || dispatching || queue.dequeue.isDeadLetterBacklogFull()
                 || queue.ready.resident() == 0 && !queue.ready.hasPaged(level)) {
             return false;
@@ -343,7 +386,7 @@ public final class Dispatcher {
 
     boolean canTake(QueueConsumer consumer) {
         return (gets.isNext(consumer) || consumer.canTake() && queue.consumers.isEligible(consumer))
-                && !suspended
+                && !suspended && !isThrottled(consumer)
                 && !queue.dequeue.isDeadLetterBacklogFull();
     }
 

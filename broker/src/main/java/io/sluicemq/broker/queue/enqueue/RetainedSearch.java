@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class RetainedSearch implements QueueJournal.MessageReadCallback {
     private static final int MAX_TOPICS = 2048;
+    private static final long TOPIC_COST = 64;
     private static final int MAX_BYTES = 32 << 10;
 
     private record Paged(String topic, long sequence, long position) {}
@@ -37,6 +38,11 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         this.queue = queue;
         this.pager = pager;
         this.callback = callback;
+    }
+
+    /** Estimates the work of one batch, in the units of {@link io.sluicemq.base.WorkScheduler}. */
+    static long cost(int topics, String key) {
+        return Math.min(topics, MAX_TOPICS) * (TOPIC_COST + 2L * key.length());
     }
 
     void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopicIndex.TopicCursor cursor) {

@@ -3,11 +3,13 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.context.RetainedTopics;
@@ -39,10 +41,6 @@ public final class RetainedTopicIndex implements RetainedTopics {
     /** The heap size of a topic or a pin, without the name. */
     private static final int ENTRY_BYTES = 232;
 
-    private static final String ANY_WILDCARD = "#";
-
-    private record Watch(String queue, String topic) {}
-
     /** @param value null if the topic had no message */
     private record Pin(@Nullable Value value, RefCount cursors) {}
 
@@ -51,7 +49,8 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final QueueState queue;
     private final QueuePager pager;
     private final LastValueIndex index;
-    private final Map<Watch, Set<TopicCursor>> cursors = new HashMap<>(0);
+    /** By the subscriber's queue. */
+    private final Map<String, TopicFilterMap<Set<TopicCursor>>> cursors = new HashMap<>(0);
     /** The share to which each topic is charged, which is that of the user who created it. */
     private final Map<Object, Share> charges = new HashMap<>(0);
 
@@ -137,8 +136,8 @@ public final class RetainedTopicIndex implements RetainedTopics {
             pinsByTopic.getOrDefault(topic, List.of()).forEach(pin -> index.remove(pin.value));
         }
         List<TopicCursor> affected = queues
-                .flatMap(name -> Stream.of(new Watch(name, topic), new Watch(name, ANY_WILDCARD)))
-                .flatMap(watch -> cursors.getOrDefault(watch, Set.of()).stream())
+                .flatMap(name -> Stream.ofNullable(cursors.get(name)))
+                .<TopicCursor>mapMulti((filters, out) -> filters.forEachMatch(topic, all -> all.forEach(out)))
                 .filter(cursor -> cursor.needs(topic))
                 .distinct()
                 .toList();
@@ -179,7 +178,10 @@ public final class RetainedTopicIndex implements RetainedTopics {
     public void open(String subscriber, String bindingKey, String from, Consumer<Cursor> callback) {
         index.whenIndexed(() -> {
             TopicCursor cursor = new TopicCursor(subscriber, bindingKey, from);
-            cursors.computeIfAbsent(cursor.watch, _ -> new LinkedHashSet<>(2)).add(cursor);
+            TopicFilterMap<Set<TopicCursor>> filters = cursors.computeIfAbsent(subscriber, _ -> new TopicFilterMap<>());
+            Set<TopicCursor> all = Objects.requireNonNullElseGet(filters.get(bindingKey), () -> new LinkedHashSet<>(2));
+            all.add(cursor);
+            filters.put(bindingKey, all);
             callback.accept(cursor);
         });
     }
@@ -192,7 +194,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
         String from;
 
-        private final Watch watch;
+        private final String subscriber;
         private final TreeMap<String, Pin> pins = new TreeMap<>();
         private Set<String> inBacklog = Set.of();
         private @Nullable BrokerError failure;
@@ -201,7 +203,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
             this.key = key;
             this.prefix = key.replaceFirst("(?s)(^|\\.)[*#](\\..*)?\\z", "");
             this.from = from.isEmpty() ? prefix : from;
-            this.watch = new Watch(subscriber, prefix.equals(key) ? key : ANY_WILDCARD);
+            this.subscriber = subscriber;
         }
 
         @Override
@@ -210,7 +212,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
         }
 
         private boolean needs(String topic) {
-            return topic.compareTo(from) >= 0 && !pins.containsKey(topic) && Subscription.matches(key, topic);
+            return topic.compareTo(from) >= 0 && !pins.containsKey(topic);
         }
 
         /** Returns the snapshot's message of a topic, or null. */
@@ -224,6 +226,15 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
         @Override
         public void read(Callback<Batch> callback) {
+            long cost = prefix.equals(key) ? 0 : RetainedSearch.cost(values.size(), key);
+            if (cost <= MessageFilter.INLINE_COST || queue.services.matching().tryCharge(cost)) {
+                search(callback);
+            } else {
+                queue.services.matching().defer(cost, () -> search(callback));
+            }
+        }
+
+        private void search(Callback<Batch> callback) {
             index.whenIndexed(() -> {
                 if (!Callback.rejectIf(failure, callback)) {
                     new RetainedSearch(queue, pager, batch -> onRead(batch, callback)).start(values, this);
@@ -243,7 +254,12 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
         @Override
         public void close() {
-            cursors.computeIfPresent(watch, (_, all) -> all.remove(this) && all.isEmpty() ? null : all);
+            cursors.computeIfPresent(subscriber, (_, filters) -> {
+                if (filters.get(key) instanceof Set<TopicCursor> all && all.remove(this) && all.isEmpty()) {
+                    filters.remove(key);
+                }
+                return filters.size() == 0 ? null : filters;
+            });
             unpin(pins);
         }
     }

@@ -32,6 +32,7 @@ import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.LoopTimeScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.body.LoopBodyStore;
@@ -777,5 +778,10 @@ final class StubBrokerSession
     @Override
     public long connectionId() {
         return 1;
+    }
+
+    @Override
+    public LoopTimeScheduler.Meter loopTime() {
+        return new LoopTimeScheduler(loop).open(Holder.virtualHost("/"));
     }
 }

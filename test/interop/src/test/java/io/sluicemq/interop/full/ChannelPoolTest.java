@@ -78,4 +78,11 @@ class ChannelPoolTest {
         lab.limit();
         InteropFixture.until("no message is lost", () -> lab.depth(blocked) == 2 * MESSAGES);
     }
+
+    @Test
+    void shouldContinueBesideARateLimit() throws Exception {
+        start(EmbeddedBroker.start(builder -> builder));
+        lab.limit(AddressOptions.match(blocked).maxPublishRate(1));
+        assertOthersContinue();
+    }
 }

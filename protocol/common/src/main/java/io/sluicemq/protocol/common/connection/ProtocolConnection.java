@@ -63,6 +63,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private final InboundFlowControl inbound;
     private final ParkedPublishLimiter parkedPublishes;
     private final OutputScheduler output;
+    private final ConnectionTurns turns;
     private final DeferredSettlementQueue lateSettlements;
     private final FramedOutput framed;
     private final ConnectionReport report = new ConnectionReport();
@@ -101,6 +102,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.inbound = new InboundFlowControl(this, pauses);
         this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
         this.output = new OutputScheduler(transport);
+        this.turns = new ConnectionTurns(this);
         this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
         this.handshakeDeadline = loop.nanoTime() + limits.handshakeTimeout().toNanos();
@@ -240,6 +242,10 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return output;
     }
 
+    public final ConnectionTurns turns() {
+        return turns;
+    }
+
     public final ConnectionReport report() {
         return report;
     }
@@ -291,6 +297,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             transport.authenticated();
         }
         session = connected;
+        turns.open(connected.loopTime());
         timeout.cancel();
         phase = Phase.RUNNING;
         log.onOpened();
@@ -328,7 +335,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void input(ByteBuf in) {
         idle.onRead();
-        transport.onCommandsRead(canRead() ? decode(in) : 0);
+        turns.run(() -> transport.onCommandsRead(canRead() ? decode(in) : 0));
         if (phase == Phase.CLOSED) {
             in.skipBytes(in.readableBytes());
         }
@@ -354,7 +361,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
     }
 
+    /** Returns whether the next frame may be processed. It pauses reading if the connection has used up its turn. */
     public final boolean canRead() {
+        turns.check();
         return !pauses.any() && phase != Phase.CLOSED;
     }
 
@@ -377,13 +386,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     @Override
     public final void onYield(boolean yielding) {
-        if (yielding) {
-            pauses.add(WaitReason.YIELDING);
-        } else {
-            pauses.remove(WaitReason.YIELDING);
-            resumeChannels();
-            continueCloseLater();
-        }
+        turns.onMatchingWaitChanged(yielding);
     }
 
     protected void resumeChannels() {
