@@ -5,8 +5,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the segment to compact. Normally only sparse segments are worth the copying. While the journal is full,
- * producers are blocked anyway, so any segment with a tenth to gain qualifies. Confined to the housekeeping thread.
+ * Chooses the segment to compact. Normally only sparse segments are worth the copying. While space is short,
+ * producers would be blocked otherwise, so any segment with a tenth to gain qualifies. Confined to the housekeeping thread.
  */
 final class CompactionPolicy {
 
@@ -30,7 +30,7 @@ final class CompactionPolicy {
      * @param capacityBytes the space available for copies from a segment that is not {@link #isSparse sparse}
      */
     @Nullable
-    JournalSegment select(long replayStart, boolean full, long capacityBytes) {
+    JournalSegment select(long replayStart, boolean spaceIsShort, long capacityBytes) {
         retainedAfterScan.keySet().removeIf(each -> each.deleted);
         JournalSegment best = null;
         long totalGain = 0;
@@ -51,7 +51,7 @@ final class CompactionPolicy {
             return best;
         }
         // A smaller gain frees no file. It is typical of a queue that is being drained in order.
-        return full && totalGain >= options.segmentBytes() && liveBytes(best) <= capacityBytes ? best : null;
+        return spaceIsShort && totalGain >= options.segmentBytes() && liveBytes(best) <= capacityBytes ? best : null;
     }
 
     boolean isSparse(JournalSegment segment) {

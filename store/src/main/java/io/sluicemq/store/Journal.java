@@ -40,6 +40,8 @@ public final class Journal {
 
     private static final long FULL_LOG_INTERVAL_NANOS = 10_000_000_000L;
 
+    /** How often the draining of a segment is reported while space is short. */
+    private static final int RELEASE_STEPS = 16;
     /** Per event type and interval. */
     private static final int MAX_WARNINGS = 5;
     private static final long WARNING_INTERVAL_NANOS = 10_000_000_000L;
@@ -52,6 +54,7 @@ public final class Journal {
     private final RecoveryReport report;
     private final ActiveSegmentList segments;
     private final JournalTail tail;
+    private final JournalSpace space;
     private final JournalWriter writer;
     private final CheckpointWriter checkpointer;
     private final List<JournalReader> readers = new ArrayList<>();
@@ -60,6 +63,7 @@ public final class Journal {
     private final Map<LogEvent, LogRateLimiter> logLimiters = new ConcurrentHashMap<>();
     private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
     private final ChunkIndex chunks = new ChunkIndex(this);
+    private final AtomicReference<@Nullable Runnable> releaseListener = new AtomicReference<>();
     private volatile long durable;
     private volatile boolean housekeeperAwaitsSync;
     private volatile Consumer<IOException> readFailureListener = failure -> {};
@@ -83,6 +87,7 @@ public final class Journal {
         this.report = recovery.report();
         this.segments = new ActiveSegmentList(recovery.segments());
         this.tail = new JournalTail(options, segments, recovery.last(), recovery.end());
+        this.space = new JournalSpace(segments, tail, options);
         this.tail.setListeners(this::signalCapacity, this::wakeHousekeeper);
         if (recovery.spare() != null) {
             tail.offerSpare(recovery.spare());
@@ -132,7 +137,9 @@ public final class Journal {
                     report.shortenedFile(), disk.location(), report.end());
         }
         recovery.prepare(options, newId);
-        return new Journal(disk, options, workers, recovery);
+        Journal journal = new Journal(disk, options, workers, recovery);
+        journal.space.measure(disk.usableBytes());
+        return journal;
     }
 
     public RecoveryReport recovery() {
@@ -285,14 +292,23 @@ public final class Journal {
         if (segment.hasLinks) {
             chunks.unlink(position, records);
         }
+        if (releaseListener.get() != null && releaseListener.getAndSet(null) instanceof Runnable listener) {
+            listener.run();
+        }
         double sparse = options.compactionThreshold() * segment.sizeBytes();
         boolean isSparseNow = left < sparse && left + payloadBytes >= sparse;
+        long releaseStep = isFull() ? SegmentHeader.BYTES : segment.sizeBytes() / RELEASE_STEPS;
         boolean reclaimable = segment.retainedRecords() == 0
-                || isFull() && left / SegmentHeader.BYTES != (left + payloadBytes) / SegmentHeader.BYTES;
+                || isShortOfSpace() && left / releaseStep != (left + payloadBytes) / releaseStep;
         if (isSparseNow || reclaimable) {
             wakeHousekeeper();
         }
         return reclaimable;
+    }
+
+    /** Runs {@code listener} once, on the thread that next releases a record. It replaces an earlier one. */
+    public void onNextRelease(Runnable listener) {
+        releaseListener.set(listener);
     }
 
     /** Protects the selected segments that have a retained record now, or receive a record later. */
@@ -332,6 +348,24 @@ public final class Journal {
     public CorruptJournalException corruptionAt(long position, String detail) {
         long start = segments.expectedStart(position);
         return new CorruptJournalException(disk.location(), SegmentHeader.fileName(start), position - start, detail);
+    }
+
+    public JournalSpace space() {
+        return space;
+    }
+
+    /** Whether the journal is full or nearly so. Space is then reclaimed promptly, also from dense segments. */
+    public boolean isShortOfSpace() {
+        return space.isShort() || isFull();
+    }
+
+    /** Whether the journal is full, and the disk has no space to renew its reserve. */
+    public boolean isReserveLow() {
+        return isFull() && space.renewableBytes() == 0;
+    }
+
+    void onSpaceChanged() {
+        clients.forEach(JournalClient::spaceChanged);
     }
 
     boolean isFull() {
@@ -374,7 +408,7 @@ public final class Journal {
 
     /**
      * The size of segments that can be reclaimed once the older checkpoint covers them: those without live records and,
-     * while the journal is full, those worth compacting.
+     * while space is short, those worth compacting.
      */
     public long bytesAwaitingCheckpoint() {
         long replayStart = checkpointer.replayStart();
@@ -382,7 +416,7 @@ public final class Journal {
         long bytes = 0;
         for (JournalSegment segment : segments.all()) {
             boolean reclaimable = segment.isIdle()
-                    || isFull() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
+                    || isShortOfSpace() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
             if (segment.end > replayStart && segment.end <= end && reclaimable) {
                 bytes += segment.sizeBytes();
             }
@@ -400,12 +434,22 @@ public final class Journal {
         return writer.syncBytes();
     }
 
-    long claim(int bytes, RecordReservation claim, boolean reserved) {
+    long claim(int bytes, RecordReservation claim, ClaimPriority priority) {
         JournalState.Kind kind = state.get().kind();
-        if (kind == JournalState.Kind.OPEN || reserved && kind == JournalState.Kind.FULL) {
-            return tail.claim(bytes, claim);
+        boolean reserved = priority != ClaimPriority.NORMAL;
+        if (kind != JournalState.Kind.OPEN && !(reserved && kind == JournalState.Kind.FULL)) {
+            return JournalClient.NO_CAPACITY;
         }
-        return JournalClient.NO_CAPACITY;
+        if (tail.spare() == null) {
+            long left = tail.unclaimedBytes() - bytes;
+            if (reserved && left < options.segmentBytes() / 2) {
+                tail.requestReserve();
+            }
+            if (left < priority.headroomBytes(options.segmentBytes())) {
+                return JournalClient.NO_CAPACITY;
+            }
+        }
+        return tail.claim(bytes, claim);
     }
 
     void read(JournalReadRequest request) {

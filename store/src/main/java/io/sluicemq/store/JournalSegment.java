@@ -20,6 +20,8 @@ final class JournalSegment {
     /** Whether compaction has copied records out of the segment. Housekeeping thread only. */
     boolean compacted;
 
+    /** Whether the segment only renews the reserve of a full journal. Housekeeping thread only. */
+    boolean isReserve;
     /** The space that compaction used in this segment. */
     final AtomicLong copiedBytes = new AtomicLong();
 

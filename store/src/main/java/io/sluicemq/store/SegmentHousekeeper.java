@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Invariant: while the journal is open, a spare segment exists or is being allocated. The journal is full while
  * allocation fails, free space is below the limit (checked twice per second), or another segment would exceed the
  * maximum size. In the last case a regular spare is still allocated, so that acknowledgements and deletions can always
- * be written.
+ * be written. In the other cases, small spares renew the {@linkplain JournalSpace reserve}.
  */
 final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
 
@@ -113,13 +113,13 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         JournalSegment spare = tail.spare();
         long wantedBytes = Math.max(tail.wantedSegmentBytes(), oversizedBytes);
         if (allocating == null) {
-            if (spare != null && spare.sizeBytes() >= wantedBytes) {
+            if (spare != null && !spare.isReserve && spare.sizeBytes() >= wantedBytes) {
                 noSpareReason = null;
                 oversizedBytes = 0;
                 return JournalWorkerScheduler.UNTIL_WOKEN;
             }
             if (now < spareNotBefore) {
-                return spareNotBefore - now;
+                return renewReserve(spare, wantedBytes, now) ? 0 : spareNotBefore - now;
             }
         }
         // A regular segment must fit as well, or the journal would be full as soon as the oversized one exists.
@@ -132,26 +132,49 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         try {
             if (allocating == null) {
-                begin(spare, Math.max(options.segmentBytes(), wantedBytes), now);
+                long bytes = Math.max(options.segmentBytes(), wantedBytes);
+                checkFreeLimit(spare, bytes);
+                begin(spare, bytes, false, now);
                 return 0;
             }
             if (allocated < allocating.sizeBytes()) {
                 allocateNextRange(allocating, Objects.requireNonNull(file));
                 return 0;
             }
-            finish(allocating, Objects.requireNonNull(file));
-            noSpareReason = null;
-            if (compactedBytes > 0) {
+            if (!allocating.isReserve) {
+                noSpareReason = null;
                 compactedBytes = Math.max(0, compactedBytes - allocated);
-                diskCheckNotBefore = now;
+            }
+            finish(allocating, Objects.requireNonNull(file));
+            diskCheckNotBefore = now;
+            if (journal.isShortOfSpace()) {
+                journal.onSpaceChanged();
             }
             return 0;
         } catch (DiskFullException e) {
             noSpareReason = "not enough disk space in " + disk.location() + " for the next segment of "
                     + Math.max(options.segmentBytes(), wantedBytes) + " bytes" + freeLimitSuffix();
+            if (allocating != null && allocating.isReserve) {
+                journal.space().onRenewalFailed();
+            }
             discardPartial();
             return retryLater(wantedBytes, now);
         }
+    }
+
+    /** Begins a small spare if the reserve needs one and no regular one fits, and returns whether it did. */
+    private boolean renewReserve(@Nullable JournalSegment spare, long wantedBytes, long now) throws IOException {
+        long bytes = Math.max(journal.space().reserveSegmentBytes(), wantedBytes);
+        boolean needed = spare == null ? tail.isReserveWanted() : spare.isReserve && spare.sizeBytes() < bytes;
+        if (!needed || bytes > journal.space().renewableBytes()) {
+            return false;
+        }
+        try {
+            begin(spare, bytes, true, now);
+        } catch (DiskFullException e) {
+            journal.space().onRenewalFailed();
+        }
+        return true;
     }
 
     private void allocateNextRange(JournalSegment next, DiskFile file) throws IOException {
@@ -170,7 +193,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         tail.clearWantedSize();
         trackOversized(wantedBytes, now);
         spareNotBefore = now + SPACE_CHECK_NANOS;
-        return SPACE_CHECK_NANOS;
+        return 0; // the next step may renew the reserve
     }
 
     /** Returns the reason if adding {@code bytes} would exceed the maximum journal size, otherwise null. */
@@ -208,12 +231,15 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         return options.diskFreeLimitBytes() == 0 ? "" : " above the disk-free-limit of " + options.diskFreeLimitBytes();
     }
 
-    /** Starts allocating a spare segment, replacing the existing one if it is too small. */
-    private void begin(@Nullable JournalSegment spare, long bytes, long now) throws IOException {
+    private void checkFreeLimit(@Nullable JournalSegment spare, long bytes) throws IOException {
         long freedBytes = spare == null ? 0 : spare.sizeBytes();
         if (bytes > compactedBytes && disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
             throw new DiskFullException("the next segment would reduce free space below disk-free-limit", null);
         }
+    }
+
+    /** Starts allocating a spare segment, replacing the existing one if it is too small. */
+    private void begin(@Nullable JournalSegment spare, long bytes, boolean isReserve, long now) throws IOException {
         long start;
         if (spare == null) {
             start = tail.lastSegment().end;
@@ -225,6 +251,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         JournalSegment next = new JournalSegment(start, start + bytes);
         file = disk.create(tempName(next));
+        next.isReserve = isReserve;
         allocating = next;
         allocated = 0;
         long written = journal.written();
@@ -259,11 +286,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     private long checkFreeSpace(long now) throws IOException {
-        if (options.diskFreeLimitBytes() == 0) {
-            return JournalWorkerScheduler.UNTIL_WOKEN;
-        }
         if (now >= diskCheckNotBefore) {
             long usable = disk.usableBytes();
+            if (allocating == null && journal.space().measure(usable)) {
+                journal.onSpaceChanged();
+            }
             lowDiskReason = usable >= options.diskFreeLimitBytes()
                     ? null
                     : (disk.isReplicated() ? "a cluster member that commits need" : "the disk of " + disk.location())
@@ -316,6 +343,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         if (any) {
             spareNotBefore = now;
+            diskCheckNotBefore = now;
             segmentDeleted.run();
             return 0; // disk space may be available now
         }

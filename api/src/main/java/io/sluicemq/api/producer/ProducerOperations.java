@@ -86,7 +86,7 @@ public interface ProducerOperations {
     }
 
     /** Returns whether the broker can park a further publish in the journal. */
-    default boolean canParkOnDisk() {
+    default boolean canParkOnDisk(long bodyBytes) {
         return false;
     }
 

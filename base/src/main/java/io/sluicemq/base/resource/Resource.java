@@ -27,9 +27,9 @@ public enum Resource {
 
     BLOCKED_PUBLISH_DISK(Unit.BYTES, "disk space for blocked publishes", "blocked publishes stay in memory"),
 
-    DISK(Unit.BYTES, "disk space", "producers of persistent messages are blocked"),
+    DISK(Unit.BYTES, "disk space", "messages that need the disk are blocked"),
 
-    JOURNAL_RESERVE(Unit.BYTES, "the journal's reserve", "requests that write to the journal wait"),
+    JOURNAL_RESERVE(Unit.BYTES, "the journal's reserve", "new durable definitions and sessions are refused"),
 
     DIRECT_MEMORY(Unit.BYTES, "direct memory", "deliveries wait"),
 

@@ -346,7 +346,7 @@ public final class EngineAdmin implements BrokerAdmin {
         if (context.alarms.hasMemoryAlarm()) {
             return context.memory.holders().largestInMemory();
         }
-        return context.alarms.hasDiskAlarm() ? context.memory.holders().largestOnDisk() : List.of();
+        return context.alarms.hasAnyDiskAlarm() ? context.memory.holders().largestOnDisk() : List.of();
     }
 
     @Override

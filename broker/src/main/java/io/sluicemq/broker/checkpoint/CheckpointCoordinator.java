@@ -8,6 +8,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
@@ -82,7 +83,8 @@ public final class CheckpointCoordinator {
     private long interval;
     private long last;
     private long nextReclaimNanos;
-    private boolean reclaimScheduled;
+    private final OneShotTimer reclaimTimer;
+    private boolean reclaimsPromptly;
     private boolean idleCheckScheduled;
     private @Nullable Checkpoint current;
     private long written;
@@ -101,6 +103,7 @@ public final class CheckpointCoordinator {
         this.journal = journal;
         this.compaction = compaction;
         this.home = contexts[0].loop;
+        this.reclaimTimer = new OneShotTimer(home);
         this.minInterval = Math.max(MIN_INTERVAL_BYTES, journal.options().segmentBytes() / CHECKPOINTS_PER_SEGMENT);
         this.interval = minInterval;
     }
@@ -153,15 +156,16 @@ public final class CheckpointCoordinator {
         });
     }
 
-    /** Schedules an attempt to reclaim space: promptly on a full disk, otherwise after a delay. */
+    /** Schedules an attempt to reclaim space: promptly if it is short, otherwise after a delay. */
     public void segmentEmptied() {
         home.assertCurrent();
-        if (reclaimScheduled) {
-            return;
+        boolean prompt = journal.isShortOfSpace() && !lastFailed;
+        if (prompt && !reclaimsPromptly) {
+            reclaimTimer.cancel();
         }
-        reclaimScheduled = true;
-        long wait = isFull() && !lastFailed ? DISK_FULL_DELAY_NANOS : nextReclaimNanos - home.nanoTime();
-        home.schedule(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
+        reclaimsPromptly = prompt;
+        long wait = prompt ? DISK_FULL_DELAY_NANOS : nextReclaimNanos - home.nanoTime();
+        reclaimTimer.start(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
     }
 
     private boolean isFull() {
@@ -169,7 +173,6 @@ public final class CheckpointCoordinator {
     }
 
     private void reclaimSpace() {
-        reclaimScheduled = false;
         if (current != null || journal.state().isFinal()) {
             return; // rechecked when the current checkpoint commits
         }

@@ -40,6 +40,8 @@ import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.disk.DiskShareMonitor;
+import io.sluicemq.broker.disk.JournalReserve;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -101,6 +103,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final UUID secret;
     private final String brokerId;
     private final CheckpointCoordinator checkpoints;
+    private final DiskShareMonitor diskShares;
 
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store) {
         this(config, loops, store, _ -> {});
@@ -124,19 +127,23 @@ public final class BrokerEngine implements BridgeBroker {
         this.settings = new SnapshotRef<>(config);
         this.journal = store.journal();
         this.credits = new CreditRegistry[loops.size()];
+        JournalReserve reserve = new JournalReserve(journal);
         BlockingEpisodeRecorder recorder = new BlockingEpisodeRecorder(hosts, contexts, sessions);
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds,
+            contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds, reserve,
                     recorder, recorder, context -> attach(context, store, stateListener));
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
         List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.time).toList();
         resources().register(Resource.EVENT_LOOP_TIME, () -> LoopTimeScheduler.usageOf(times));
+        this.diskShares = new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.disk).toList());
+        memory.resources().register(Resource.DISK, diskShares::usage);
+        memory.resources().register(Resource.JOURNAL_RESERVE, reserve::usage);
         queueIds.add(1 + store.recovery().highestQueueId());
         Map<String, TopologyRecord.HostPlaced> initial = new LinkedHashMap<>();
         config.virtualHosts().forEach(name -> initial.put(name, unplaced(name)));
@@ -321,6 +328,7 @@ public final class BrokerEngine implements BridgeBroker {
                 context.onJournalState(state);
                 if (context == contexts[0]) {
                     checkpoints.segmentEmptied(); // segments may have been emptied earlier
+                    context.reserve.update();
                     stateListener.accept(state);
                 }
             }
@@ -328,6 +336,18 @@ public final class BrokerEngine implements BridgeBroker {
             @Override
             public void onSegmentEmptied() {
                 context.loop.send(contexts[0].loop, checkpoints::segmentEmptied);
+            }
+
+            @Override
+            public void onSpaceChanged() {
+                if (context != contexts[0]) {
+                    return;
+                }
+                context.reserve.update();
+                diskShares.sampleNow();
+                if (journal.isShortOfSpace()) {
+                    checkpoints.segmentEmptied();
+                }
             }
         });
     }
@@ -352,6 +372,7 @@ public final class BrokerEngine implements BridgeBroker {
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
         hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
         contexts[0].loop.execute(checkpoints::start);
+        contexts[0].loop.execute(diskShares::start);
         store.recovery().clear();
     }
 
@@ -531,7 +552,7 @@ public final class BrokerEngine implements BridgeBroker {
         hosts.forEach((name, host) -> {
             if (host.account() != null) {
                 AddressLimits next = limits.getOrDefault(name, AddressLimits.UNLIMITED);
-                host.home().loop.execute(() -> requireNonNull(host.account()).limits(next));
+                host.home().loop.execute(() -> host.sizeLimits(next));
             } else if (limits.containsKey(name)) {
                 needRestart.add(name);
             }

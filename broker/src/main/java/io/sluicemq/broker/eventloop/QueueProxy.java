@@ -162,6 +162,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     private void register() {
         home.queues.add(queue);
+        home.disk.add(queue);
         home.queuesById.put(queue.id(), queue);
     }
 

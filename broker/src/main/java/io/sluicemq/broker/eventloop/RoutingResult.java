@@ -233,6 +233,17 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return false;
     }
 
+    /** Whether a message would add to a target that has reached its share of the disk. */
+    public boolean exceedsDiskShare(boolean persistent) {
+        for (QueueProxy target : targets) {
+            Queue queue = target.queue();
+            if (queue.disk().blocks(queue.isJournaled() && (persistent || queue.retained() != null))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     public boolean isJournaled() {
         return journaledIds.length > 0;
     }
@@ -264,13 +275,13 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     }
 
     /** Whether a publish must follow waiting writes, for its turn at the journal or to preserve a queue's order. */
-    public boolean mustWaitForJournal(JournalBackpressure backpressure, boolean persistent) {
+    public boolean mustWaitForJournal(JournalBackpressure backpressure, Object session, boolean persistent) {
         if (backpressure.hasWaitingWrites()) {
             if (isJournaled(persistent)) {
                 return true;
             }
             for (QueueProxy target : targets) {
-                if (backpressure.hasWaitingWriteFor(target.queue())) {
+                if (backpressure.hasWaitingWriteFor(target.queue(), session)) {
                     return true;
                 }
             }

@@ -37,6 +37,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private boolean adjustScheduled;
     private long deferredBytes;
     private long parkedBytes;
+    private Runnable usageListener = () -> {};
     private long unreportedBytes;
     private long unreportedLargeBytes;
 
@@ -142,10 +143,16 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         }
     }
 
+    /** Sets a listener for every change of usage. Call once, before the loop has work. */
+    public void onUsageChanged(Runnable listener) {
+        usageListener = listener;
+    }
+
     /** @param largeDeltaBytes the part of the change that belongs to large messages */
     public void adjust(long deltaBytes, long largeDeltaBytes) {
         counters.add(Counter.MESSAGE_BYTES, deltaBytes);
         holders.onUsageChanged();
+        usageListener.run();
         unreportedBytes += deltaBytes;
         unreportedLargeBytes += largeDeltaBytes;
         if (Math.abs(unreportedBytes) >= REPORT_THRESHOLD_BYTES

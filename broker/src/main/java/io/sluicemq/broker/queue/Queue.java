@@ -28,6 +28,7 @@ import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
@@ -56,6 +57,7 @@ public final class Queue {
     private final QueueAlarmState alarm = new QueueAlarmState();
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
+    private final QueueDiskState disk = new QueueDiskState();
     private @Nullable QueueLocks lockHolder;
 
     public Queue(QueueDefinition definition, QueueHost host) {
@@ -295,6 +297,11 @@ public final class Queue {
         return alarm;
     }
 
+    /** May be called on any loop. */
+    public QueueDiskState disk() {
+        return disk;
+    }
+
     /** Returns null unless this is the queue of retained messages. May be called on any loop. */
     public @Nullable RetainedTopics retained() {
         return parts.lastValues == null ? null : parts.lastValues.retained;
@@ -322,6 +329,9 @@ public final class Queue {
     public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
             @Nullable Producer producer) {
         assert parts.loop().isCurrent();
+        if (position >= 0 || message.chunks() != null) {
+            disk.onStored(position >= 0);
+        }
         BrokerError rejection = parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
         return rejection != null ? rejection : parts.expiryTimer.refusal();
     }
@@ -412,6 +422,12 @@ public final class Queue {
     }
 
     public void enqueueIgnoringLengthLimit(List<CommittedMessage> messages, boolean reserved) {
+        for (CommittedMessage each : messages) {
+            long location = each.location(parts.durable);
+            if (location >= 0 || (each.message() instanceof Message message && message.chunks() != null)) {
+                disk.onStored(location >= 0 && !PagedIndex.isTransient(location));
+            }
+        }
         parts.enqueueHandler.enqueuePromised(messages, reserved);
     }
 

@@ -50,6 +50,7 @@ public final class QueuePersistence {
         assert queue.ready.size() == 0 : "a message was enqueued before recovery";
         queue.enqueueHandler.awaitsFirstConsumer = false;
         queue.restoreClock(messages.clockOffsetMillis(queue.loop().currentTimeMillis()));
+        queue.facade.disk().onStored(true);
         queue.journaled.restore(messages);
         queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();

@@ -46,6 +46,7 @@ final class PublishHandler {
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
+    private final SessionProducers session;
     private final RoutingView host;
     private final SessionAlarmState alarm;
     private final AdmissionController admission;
@@ -60,6 +61,7 @@ final class PublishHandler {
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
+        this.session = session;
         this.host = session.host();
         this.alarm = session.alarm();
         this.admission = session.admission();
@@ -143,7 +145,7 @@ final class PublishHandler {
         RoutingResult route = publish.route();
         MulticastAccounts multicast = publish.multicast();
         credit.onRouted(route);
-        if (mustFollow(publish)) {
+        if (mustFollow(publish) || (context.alarms.hasDiskShareAlarm() && blockingAlarm(publish) != null)) {
             credit.spendBlocked();
         } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(publish)) {
             credit.spendUnreserved(); // credit covers one topic, and no rate limit
@@ -196,6 +198,12 @@ final class PublishHandler {
     }
 
     private @Nullable BlockedReason blockingAlarm(RoutedPublish publish) {
+        // Clients must be able to delete or replace the retained messages that hold the space.
+        if (context.alarms.hasDiskShareAlarm() && !context.alarms.hasMemoryAlarm()
+                && publish.route().retained() instanceof RetainedTopics topics
+                && topics.mayExceedLimit(publish.message().routingKey(), publish.message(), publish.route().size() > 1)) {
+            return null;
+        }
         return alarm.blockPublish(publish.producer(), publish.route(), publish.message().durable());
     }
 
@@ -281,7 +289,7 @@ final class PublishHandler {
     }
 
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
-        if (publish.route().mustWaitForJournal(context.journalBackpressure, publish.message().durable())) {
+        if (publish.route().mustWaitForJournal(context.journalBackpressure, session, publish.message().durable())) {
             awaitJournal(publish, reserved);
         } else if (!publish.isJournaled()) {
             enqueue(publish, reserved, BrokerJournal.NONE, 0);
@@ -323,7 +331,7 @@ final class PublishHandler {
             current.route().share(publish.message(), publish.route().size(), context.memory);
             enqueue(current, reserved, position, share);
             publish.endStep(context.loop);
-        }, publish.route().queues());
+        }, publish.route().queues(), session, publish.isJournaled());
     }
 
     private void chargeInput(Message message) {

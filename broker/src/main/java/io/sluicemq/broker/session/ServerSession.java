@@ -250,7 +250,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public BodyStore bodies() {
-        return context.bodies.forConnection(producers.input());
+        return context.bodies.forConnection(producers.input(), producers.disk);
     }
 
     @Override

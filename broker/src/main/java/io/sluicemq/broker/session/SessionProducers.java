@@ -34,6 +34,7 @@ import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.admission.SessionRateLimits;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.bridge.BridgeSession;
+import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -61,6 +62,7 @@ public final class SessionProducers
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
+    final ConnectionDiskState disk;
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopContext context;
@@ -95,8 +97,11 @@ public final class SessionProducers
                 host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
         admission.limitRatesWith(new SessionRateLimits(context, host, host.addressRates(), host.publishRate(), spec));
-        this.alarm = new SessionAlarmState(context, spec, session);
+        this.disk = new ConnectionDiskState(session.holder(),
+                () -> blockedJournalBytes() + transactions().journalBytes());
+        this.alarm = new SessionAlarmState(context, spec, session, this);
         this.publisher = new PublishHandler(this, context, registry.spoolReader);
+        context.disk.add(disk);
     }
 
     @Override
@@ -154,8 +159,8 @@ public final class SessionProducers
     }
 
     @Override
-    public boolean canParkOnDisk() {
-        return publisher.spool.hasCapacity(BodyStore.THRESHOLD_BYTES);
+    public boolean canParkOnDisk(long bodyBytes) {
+        return publisher.spool.hasCapacity(Math.max(bodyBytes, BodyStore.THRESHOLD_BYTES));
     }
 
     @Override
@@ -196,7 +201,7 @@ public final class SessionProducers
 
     @Override
     public boolean isBlockedByAlarm(RoutingResult route) {
-        return alarm.limitsInput(route, false);
+        return alarm.limitsCredit(route);
     }
 
     @Override
@@ -623,6 +628,7 @@ public final class SessionProducers
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
         input.close();
+        context.disk.remove(disk);
         if (requests != null) {
             requests.chargeIfClosed();
         }

@@ -85,11 +85,10 @@ public final class SessionRegistry {
     }
 
     private void addDiskHolders(LargestHolders largest) {
-        Map<InputBudget.Account, Long> uploads = context.bodies.uploadedBytes();
         for (ServerSession session : sessions) {
             SessionProducers producers = session.producers();
             addTransactions(largest, session, producers.transactions().journalBytes());
-            largest.add(session.virtualHost(), uploads.getOrDefault(producers.input(), 0L),
+            largest.add(session.virtualHost(), producers.disk.uploadedBytes(),
                     () -> "connection " + session.label(), () -> "incomplete messages");
             largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session.label(),
                     () -> "blocked publishes");

@@ -41,7 +41,7 @@ final class SessionWaits {
         RoutingResult route = session.producers().alarm().route();
         if ((context.journalBackpressure.hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
-                        || route.mustWaitForJournal(context.journalBackpressure, false))) {
+                        || route.mustWaitForJournal(context.journalBackpressure, session.producers(), false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");
         }
         for (ConsumerProxy consumer : session.consumers().snapshot()) {

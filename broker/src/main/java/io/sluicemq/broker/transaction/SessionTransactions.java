@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import java.util.LinkedHashSet;
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionTransactions {
 
+    final ConnectionDiskState disk;
     private final LoopContext here;
     private final Holder holder;
     private final Runnable onWithinShare;
@@ -22,9 +24,10 @@ public final class SessionTransactions {
     private long largeMemoryBytes;
 
     /** @param onWithinShare runs when a release ends {@link #exceedsMemoryShare} */
-    public SessionTransactions(LoopContext here, Holder holder, Runnable onWithinShare) {
+    public SessionTransactions(LoopContext here, Holder holder, ConnectionDiskState disk, Runnable onWithinShare) {
         this.here = here;
         this.holder = holder;
+        this.disk = disk;
         this.onWithinShare = onWithinShare;
     }
 
@@ -66,7 +69,7 @@ public final class SessionTransactions {
 
     /** Returns the size of the uncommitted messages in the journal. */
     public long journalBytes() {
-        return buffers.stream().mapToLong(TransactionBuffer::journalBytes).sum();
+        return buffers.isEmpty() ? 0 : buffers.stream().mapToLong(TransactionBuffer::journalBytes).sum();
     }
 
     /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
@@ -92,7 +95,7 @@ public final class SessionTransactions {
                 || (here.alarms.hasMemoryAlarm()
                         && here.memory.budget().transactionBytes().sum() > significantBytes);
         for (TransactionBuffer buffer : List.copyOf(buffers)) {
-            if (here.alarms.hasDiskAlarm() && buffer.journalBytes() > 0) {
+            if ((here.alarms.hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
                 buffer.abort("bytes in a transaction during a disk alarm", "storage", buffer.journalBytes());
             } else if (holdsMemory) {
                 buffer.abort(

@@ -160,7 +160,7 @@ final class TransactionBuffer {
         if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
             // A waiting write pauses the producer until the journal has caught up.
             awaitingJournal = true;
-            here.journalBackpressure.awaitCapacity(this::retryPageOut, List.of());
+            here.journalBackpressure.awaitCapacity(this::retryPageOut, List.of(), session, true);
         }
         updateInput();
     }
@@ -204,7 +204,7 @@ final class TransactionBuffer {
     }
 
     private boolean canPage() {
-        return !sealed && !here.alarms.hasDiskAlarm();
+        return !sealed && !here.alarms.hasDiskAlarm() && !session.transactions().disk.isLimited();
     }
 
     /** Returns false if the rest must wait for journal capacity. */
@@ -244,6 +244,12 @@ final class TransactionBuffer {
         }
         if (queueEntries > MAX_QUEUE_ENTRIES) {
             fail("queue entries in a transaction", "commit", MAX_QUEUE_ENTRIES);
+            return;
+        }
+        if (here.alarms.hasDiskShareAlarm() && session.transactions().disk.isLimited()
+                && pageableBytes > MAX_RESIDENT_BYTES) {
+            // The commit would write the rest beyond the connection's share.
+            fail("bytes in a transaction during a disk alarm", "storage", journalBytes());
             return;
         }
         // As outside a transaction, one message may exceed the memory budget.

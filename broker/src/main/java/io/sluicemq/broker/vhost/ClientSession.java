@@ -34,6 +34,8 @@ public final class ClientSession {
     public final String queue;
 
     SessionRecord.State state;
+    /** The state that recovery finds. */
+    SessionRecord.State storedState;
     ClientSessionRegistry.@Nullable Request holder;
     ClientSessionRegistry.@Nullable Request successor;
     Loop.@Nullable Timer timer;
@@ -46,6 +48,7 @@ public final class ClientSession {
 
     ClientSession(SessionRecord.State state, boolean durable, Share memory) {
         this.state = state;
+        this.storedState = state;
         this.id = state.id();
         this.queue = SessionQueues.ofClient(state.clientId());
         this.durable = durable;
@@ -99,6 +102,18 @@ public final class ClientSession {
             receivedIds -= name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
             values.publish(values().remove(name));
             append(here, new SessionRecord.Removed(id, name));
+        }
+    }
+
+    /**
+     * Journals a changed state. While the journal's reserve is low, the session stays stored as connected, so that
+     * reconnects write nothing. A restart then begins its expiry anew, as for a client that was connected.
+     */
+    void storeState(LoopContext here) {
+        boolean outlivesState = storedState.closedMillis() == 0 && storedState.expiryMillis() >= state.expiryMillis();
+        if (!storedState.equals(state) && !(outlivesState && here.journal().isReserveLow())) {
+            storedState = state;
+            append(here, state);
         }
     }
 

@@ -107,7 +107,8 @@ public final class ClientSessionRegistry {
             found.holder = request;
             update(found, found.state.with(request.expiryMillis(), 0));
             host.home().whenDurable(() -> request.response().done(loop(), new Opened(found, true)));
-        } else {
+        } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
+new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode, request.response())) {
             if (found != null) {
                 end(found);
             }
@@ -181,7 +182,7 @@ public final class ClientSessionRegistry {
     private void update(ClientSession session, State state) {
         session.memory.acquire(bytesOf(state) - bytesOf(session.state));
         session.state = state;
-        session.append(host.home(), state);
+        session.storeState(host.home());
         schedule(session);
     }
 
@@ -359,7 +360,8 @@ public final class ClientSessionRegistry {
     public void forEachRecord(Consumer<SessionRecord> action) {
         for (ClientSession session : sessions.values()) {
             if (session.durable) {
-                action.accept(session.state);
+                session.storeState(host.home());
+                action.accept(session.storedState);
                 session.values().forEach((name, value) -> action.accept(
                         new SessionRecord.Value(session.id, name, value, 0, 0)));
             }

@@ -107,11 +107,14 @@ public final class LoopQueueHost implements QueueHost {
     public void onRemoved(Queue queue) {
         context.counters.decrement(Counter.QUEUES);
         context.queues.remove(queue);
+        context.disk.remove(queue);
         context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
             queue.persistence().recordDeadLetters(context.journal()::append);
             context.journal().append(queue.persistence().tombstone());
+        } else if (((QueueJournalAdapter) queue.journal()).tryDeleteFromFullJournal()) {
+            context.queuesById.remove(queue.id());
         } else {
             deleteFromJournal(queue);
         }

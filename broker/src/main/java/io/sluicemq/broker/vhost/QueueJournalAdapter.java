@@ -42,6 +42,8 @@ final class QueueJournalAdapter implements QueueJournal {
     private final LoopQueueHost queueHost;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
 
+    private boolean deletedFromFullJournal;
+
     QueueJournalAdapter(Queue queue, LoopContext context, LoopQueueHost queueHost) {
         this.queue = queue;
         this.context = context;
@@ -62,7 +64,18 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void releaseRecord(long position, int share, @Nullable Completion completion) {
-        context.journal().releaseWhenDurable(position, share, completion);
+        if (deletedFromFullJournal && completion == null) {
+            context.journal().releaseDeleted(position, share);
+        } else {
+            context.journal().releaseWhenDurable(position, share, completion);
+        }
+    }
+
+    /** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
+    boolean tryDeleteFromFullJournal() {
+        deletedFromFullJournal = queue.isJournaled() && queue.account().usedMessages() > 0
+                && context.journal().tryAppendDeletion(queue.id());
+        return deletedFromFullJournal;
     }
 
     @Override
@@ -121,6 +134,10 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private long pageOut(Message message, boolean retries) {
+        queue.disk().onStored(false);
+        if (retries && queue.disk().isLimited()) {
+            return JOURNAL_FULL;
+        }
         long position = message.holders() instanceof SharedMessageState shared
                 ? shared.pageOut(message, queue.id(), retries, context.journal())
                 : context.journal().pageOut(message, queue.id(), retries);

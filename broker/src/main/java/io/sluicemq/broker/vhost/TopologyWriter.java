@@ -42,6 +42,7 @@ import io.sluicemq.broker.vhost.TopologyBudget.Named;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,6 +108,17 @@ public final class TopologyWriter {
         return false;
     }
 
+    /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
+    boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
+        if (session instanceof BrokerQueueOwner
+                || home.reserve.tryAcquire(host.holder().user(session.principal().id()), () -> record.get().length)) {
+            return true;
+        }
+        response.failed(home.loop, new BrokerError.Unavailable(
+                "the disk is full, and the user's share of the journal's reserve is used up; try again later"));
+        return false;
+    }
+
     /** Fails the response if there is a refusal, and returns whether it did. */
     private boolean refuse(@Nullable BrokerError refusal, CrossLoopCallback<?> response) {
         if (refusal != null) {
@@ -158,6 +170,9 @@ public final class TopologyWriter {
         var declared = routingSpec(spec).with(ownership);
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            if (spec.durable() && !chargeReserve(session, ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
+                return;
+            }
             long bytes = HeapSizeEstimator.ofExchange(declared);
             if (!charge(session, new Named(Kind.EXCHANGE, spec.name()), bytes, spec.name(), response)) {
                 return;
@@ -208,6 +223,9 @@ public final class TopologyWriter {
         }
         TopologyRecord record =
                 isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
+        if (isNew && record != null && !chargeReserve(session, record::encode, response)) {
+            return;
+        }
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             if (charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
                     response)) {
@@ -453,6 +471,12 @@ public final class TopologyWriter {
     private void create(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+        boolean owned = options.exclusive() || options.deletedWithConnection();
+        boolean durable = options.durable() && !owned;
+        if (durable && !chargeReserve(session, () -> TopologyRecord.QueueDeclared
+.of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
+            return;
+        }
         if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
@@ -478,10 +502,8 @@ public final class TopologyWriter {
             releaseQuotas(user.id());
             return;
         }
-        boolean owned = options.exclusive() || options.deletedWithConnection();
         LoopContext context = owned ? session.context() : nextContext();
         long id = host.newQueueId();
-        boolean durable = options.durable() && !owned;
         CapacityAccount account = host.newAccount(spec, context.loop);
         Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account,
                 holderOf(user.id(), spec)),

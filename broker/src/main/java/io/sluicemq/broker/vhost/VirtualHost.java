@@ -35,6 +35,7 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
@@ -90,6 +91,8 @@ public final class VirtualHost implements RoutingView {
     private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
     private final SnapshotRef<@Nullable CapacityAccount> account;
 
+    /** The parent of the deferral queues of a limited host. */
+    private final CapacityAccount deferredAccount;
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
     /** A persistent map, so that declaring an exchange does not copy the others. */
@@ -135,6 +138,8 @@ public final class VirtualHost implements RoutingView {
                 ownLimits == null
                         ? null
                         : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, ownLimits));
+        this.deferredAccount = newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                DeferralQueue.totalLimits(ownLimits == null ? AddressLimits.UNLIMITED : ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
         table.publish(withPolicies(table.get()));
@@ -267,8 +272,16 @@ public final class VirtualHost implements RoutingView {
         return account() != null;
     }
 
+    /** Changes the limits of a host that has an account. Call on the home loop. */
+    public void sizeLimits(AddressLimits limits) {
+        requireNonNull(account()).limits(limits);
+        deferredAccount.limits(DeferralQueue.totalLimits(limits));
+    }
+
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) ? account() : null;
+        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) || account() == null
+ ? account()
+ : deferredAccount;
         return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
                 settings.get().limitsOf(queue));
     }

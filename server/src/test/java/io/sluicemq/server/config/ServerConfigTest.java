@@ -548,7 +548,7 @@ class ServerConfigTest {
                         "2:30: virtual-host-limits[0].name is 'order', which does not exist: did you mean 'orders'?"),
                 wrong("virtual-host-limits:\n- {name: /, max-size-messages: 1}\n- {name: /, max-size-messages: 2}",
                         "3:10: virtual-host-limits contains '/' twice, first on line 2"),
-                wrong("storage: {max-size: 255MiB}",
+                wrong("storage: {max-size: 255MiB, segment-size: 64MiB}",
                         "1:21: storage.max-size is '255MiB': expected at least 256MiB, four segments of 64MiB"),
                 wrong("storage: {max-size: 3MiB, segment-size: 1MiB}\nlimits: {max-message-size: 1000}",
                         "1:21: storage.max-size is '3MiB': expected at least 4MiB, four segments of 1MiB"),

@@ -7,6 +7,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -261,8 +262,12 @@ public final class ParkedPublishLimiter {
         ProducerOperations broker = connection.session().producers();
         if (broker.isResourceAlarmActive()) {
             pauseWhile(() -> bodyBytes > softLimit() - bytes - broker.transactionBytes()
-                    && !broker.canParkOnDisk() && !isShared() && broker.isUnderAlarm(exchange, routingKey, persistent));
+                    && !broker.canParkOnDisk(bodyBytes) && !isShared() && broker.isUnderAlarm(exchange, routingKey, persistent));
         }
+    }
+
+    public void beforeBody(PublishDestination to, boolean persistent, long bodyBytes) {
+        beforeBody(to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), persistent, bodyBytes);
     }
 
     /** Counts a message that has joined a transaction. Only the commit waits in the broker. */
