@@ -24,6 +24,7 @@ import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.JournalState;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -188,8 +189,8 @@ public final class LoopBodyStore implements BodyStore {
 
     /** Stops, resumes or fails the writers whose connections have reached or left their share of the disk. */
     public void onDiskSharesChanged() {
-        for (ChunkWriter writer : List.copyOf(writers)) {
-            if (writer.disk != null && writer.disk.mustDiscard() && journal.state().kind() == JournalState.Kind.OPEN) {
+        for (ChunkWriter writer : writers.stream().sorted(Comparator.comparingInt(ChunkWriter::length).reversed()).toList()) {
+ if (writer.disk != null && writer.disk.mustDiscardUpload() && journal.state().kind() == JournalState.Kind.OPEN) {
                 writer.fail(new BrokerError.Unavailable(
                         "cannot store the message body: " + ResourceAlarmMonitor.DISK_SHARE_REASON));
             } else if (!writer.isLimited() && limited.remove(writer)) {

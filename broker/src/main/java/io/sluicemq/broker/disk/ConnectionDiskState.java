@@ -12,7 +12,8 @@ public final class ConnectionDiskState {
     private final LongSupplier waitingBytes;
     private long uploadedBytes;
     private boolean limited;
-    private boolean mustDiscard;
+    /** Its size at the last sample if it {@link #mustDiscard}, and otherwise 0. */
+    private long deadlockedBytes;
 
     /** @param waitingBytes the journal space of its blocked publishes and uncommitted messages */
     public ConnectionDiskState(Holder holder, LongSupplier waitingBytes) {
@@ -44,17 +45,22 @@ public final class ConnectionDiskState {
 
     /** Whether it would wait forever, because messages that no consumer can reach hold most of the space. */
     public boolean mustDiscard() {
-        return mustDiscard;
+        return deadlockedBytes > 0;
+    }
+
+    /** Whether it {@link #mustDiscard}, and incomplete bodies are most of what it holds. */
+    public boolean mustDiscardUpload() {
+        return mustDiscard() && 2 * uploadedBytes >= deadlockedBytes;
     }
 
     /** Returns whether the state has changed. */
     boolean update(DiskShares shares) {
         long bytes = shares.isContended() ? bytes() : 0;
         boolean nowLimited = shares.isContended() && shares.limits(holder(), bytes, limited);
-        boolean nowDiscards = nowLimited && shares.isDeadlockedBy(bytes);
-        boolean changed = limited != nowLimited || mustDiscard != nowDiscards;
+        long nowDeadlocked = nowLimited && shares.isDeadlockedBy(bytes) ? bytes : 0;
+        boolean changed = limited != nowLimited || deadlockedBytes != nowDeadlocked;
         limited = nowLimited;
-        mustDiscard = nowDiscards;
+        deadlockedBytes = nowDeadlocked;
         return changed;
     }
 }

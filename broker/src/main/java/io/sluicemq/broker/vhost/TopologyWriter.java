@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -110,12 +111,11 @@ public final class TopologyWriter {
 
     /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
     boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
-        if (session instanceof BrokerQueueOwner
-                || home.reserve.tryAcquire(host.holder().user(session.principal().id()), () -> record.get().length)) {
+        Holder user = host.holder().user(session.principal().id());
+        if (session instanceof BrokerQueueOwner || home.reserve.tryAcquire(user, () -> record.get().length)) {
             return true;
         }
-        response.failed(home.loop, new BrokerError.Unavailable(
-                "the disk is full, and the user's share of the journal's reserve is used up; try again later"));
+        response.failed(home.loop, new BrokerError.Overloaded(Resource.JOURNAL_RESERVE, user));
         return false;
     }
 

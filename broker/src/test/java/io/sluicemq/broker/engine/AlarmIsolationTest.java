@@ -286,6 +286,9 @@ class AlarmIsolationTest {
     private void fillDisk() {
         broker.disk.setCapacityBytes(broker.disk.usedBytes() + (100 << 10));
         publishUntilBlocked(producer, 1, () -> persistent("", "q", "x".repeat(4_000)));
+        while (broker.states.isEmpty()) { // without a producer, the queue's share does not stop a publish
+            producer.publishes(persistent("", "q", "x".repeat(4_000)));
+        }
         assertThat(producer.publishesConfirmed(persistent("", "q", "parked")).done).isFalse();
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.simulation;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.sim.SimulatedDisk;
@@ -414,6 +415,8 @@ final class Simulation {
         checker.check();
         checker.checkBackoff();
         checker.checkIdleCredit();
+        InvariantViolationError.unless(!new EngineInspector(broker.engine()).hasDiskLimits(),
+                "a share of the disk still applies although the disk is unlimited");
         peers.forEach(SimulatedClient::checkWaiting);
         for (PendingCommand each : List.copyOf(open)) {
             InvariantViolationError.unless(each.isBlocked(), "%s has no response and is not blocked; %s", each, broker);
