@@ -12,6 +12,7 @@ final class CompactionPolicy {
 
     private static final double FULL_THRESHOLD = 0.9;
 
+    private static final double MAX_UNUSED_RATIO = 0.25;
     private static final int COPY_OVERHEAD_BYTES =
             JournalRecordFormat.HEADER_BYTES + JournalRecordFormat.MOVED_PREFIX_BYTES;
 
@@ -67,8 +68,11 @@ final class CompactionPolicy {
 
     /** The bytes that compacting the segment would free, or 0 if they are too few. Thread-safe. */
     static long gainBytes(JournalSegment segment) {
-        long cost = Math.max(
-                liveBytes(segment), segment.retainedBytes() + segment.retainedRecords() * COPY_OVERHEAD_BYTES);
+        // The copies would leave a similar part of their segments unused.
+        double unused = Math.min(MAX_UNUSED_RATIO,
+                (double) (SegmentHeader.BYTES + segment.unusedEndBytes) / segment.sizeBytes());
+        long copyBytes = segment.retainedBytes() + segment.retainedRecords() * COPY_OVERHEAD_BYTES;
+        long cost = Math.max(liveBytes(segment), (long) (copyBytes / (1 - unused)));
         return cost < FULL_THRESHOLD * segment.sizeBytes() ? segment.sizeBytes() - cost : 0;
     }
 

@@ -22,6 +22,8 @@ final class JournalSegment {
 
     /** Whether the segment only renews the reserve of a full journal. Housekeeping thread only. */
     boolean isReserve;
+    /** The bytes at the end that the next record did not fit; 0 for a recovered segment. */
+    volatile long unusedEndBytes;
     /** The space that compaction used in this segment. */
     final AtomicLong copiedBytes = new AtomicLong();
 

@@ -122,6 +122,7 @@ final class JournalTail {
             return null;
         }
         if (newSegment) {
+            buffer.segment.unusedEndBytes = buffer.segment.end - buffer.base - sealed;
             segments.add(segment);
             wantedSegmentBytes = 0;
         }

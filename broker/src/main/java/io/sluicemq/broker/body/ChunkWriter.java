@@ -50,7 +50,7 @@ final class ChunkWriter implements BodyWriter {
     private @Nullable Callback<ChunkedBody> finishing;
 
     ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input,
- @Nullable ConnectionDiskState disk) {
+            @Nullable ConnectionDiskState disk) {
         this.disk = disk;
         this.journal = journal;
         this.input = input;

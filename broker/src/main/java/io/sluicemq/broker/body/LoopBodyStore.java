@@ -144,7 +144,7 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input,
- @Nullable ConnectionDiskState disk) {
+            @Nullable ConnectionDiskState disk) {
         ChunkWriter writer = new ChunkWriter(this, listener, journal, input, disk);
         writers.add(writer);
         counters.increment(Counter.PARTIAL_BODIES);
@@ -189,8 +189,10 @@ public final class LoopBodyStore implements BodyStore {
 
     /** Stops, resumes or fails the writers whose connections have reached or left their share of the disk. */
     public void onDiskSharesChanged() {
-        for (ChunkWriter writer : writers.stream().sorted(Comparator.comparingInt(ChunkWriter::length).reversed()).toList()) {
- if (writer.disk != null && writer.disk.mustDiscardUpload() && journal.state().kind() == JournalState.Kind.OPEN) {
+        for (ChunkWriter writer : writers.stream().sorted(Comparator.comparingInt(ChunkWriter::length).reversed())
+                .toList()) {
+            if (writer.disk != null && writer.disk.mustDiscardUpload()
+                    && journal.state().kind() == JournalState.Kind.OPEN) {
                 writer.fail(new BrokerError.Unavailable(
                         "cannot store the message body: " + ResourceAlarmMonitor.DISK_SHARE_REASON));
             } else if (!writer.isLimited() && limited.remove(writer)) {
@@ -230,8 +232,8 @@ public final class LoopBodyStore implements BodyStore {
             boolean hasTurn = served.add(writer.virtualHost())
                     || (resumed < WRITERS_PER_ROUND && !journal.isBacklogged());
             if (writer.isLimited() && waiting.contains(writer)) {
- await(writer);
- } else if (hasTurn && waiting.contains(writer)) {
+                await(writer);
+            } else if (hasTurn && waiting.contains(writer)) {
                 if (!writer.writeBuffered()) {
                     return;
                 }

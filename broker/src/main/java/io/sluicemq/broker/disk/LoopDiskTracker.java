@@ -2,7 +2,6 @@ package io.sluicemq.broker.disk;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
@@ -14,7 +13,6 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 
 /** Measures one loop's queues and connections for the {@link DiskShareMonitor}, and marks those at their limit. */
 @LoopOwned

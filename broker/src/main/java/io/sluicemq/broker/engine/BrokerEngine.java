@@ -1,7 +1,5 @@
 package io.sluicemq.broker.engine;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AddressView;

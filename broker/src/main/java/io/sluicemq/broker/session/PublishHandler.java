@@ -201,7 +201,8 @@ final class PublishHandler {
         // Clients must be able to delete or replace the retained messages that hold the space.
         if (context.alarms.hasDiskShareAlarm() && !context.alarms.hasMemoryAlarm()
                 && publish.route().retained() instanceof RetainedTopics topics
-                && topics.mayExceedLimit(publish.message().routingKey(), publish.message(), publish.route().size() > 1)) {
+                && topics.mayExceedLimit(publish.message().routingKey(), publish.message(),
+                        publish.route().size() > 1)) {
             return null;
         }
         return alarm.blockPublish(publish.producer(), publish.route(), publish.message().durable());

@@ -111,7 +111,8 @@ final class PublishSpool {
             maxBytes = Math.min(maxBytes, tenant.limits().maxWaitingBytes());
         }
         // Half of the remainder, so that the next connection finds some too.
-        return !session.disk.isLimited() && session.host().share(Resource.BLOCKED_PUBLISH_DISK).used() + diskBytes + bytes <= maxBytes;
+        return !session.disk.isLimited()
+                && session.host().share(Resource.BLOCKED_PUBLISH_DISK).used() + diskBytes + bytes <= maxBytes;
     }
 
     /** Whether a publish must follow a spooled one. */
@@ -220,7 +221,8 @@ final class PublishSpool {
     private void rejectExcess() {
         MemoryBudget budget = context.memory.budget();
         boolean deadlocked = context.alarms.hasDiskAlarm()
-                ? context.journal().isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())
+                ? context.journal()
+                        .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())
                 : session.disk.mustDiscard();
         if (excessBytes > 0 && deadlocked) {
             BrokerError error = new BrokerError.Unavailable(

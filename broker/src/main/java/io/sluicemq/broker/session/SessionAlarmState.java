@@ -62,7 +62,8 @@ final class SessionAlarmState {
         this.producers = producers;
         this.transactionTimeout = new OneShotTimer(context.loop);
         this.transactions =
-                new SessionTransactions(context, Objects.requireNonNull(client.holder()), producers.disk, this::refreshLater);
+                new SessionTransactions(context, Objects.requireNonNull(client.holder()), producers.disk,
+                        this::refreshLater);
     }
 
     boolean isBlocked() {
@@ -110,8 +111,8 @@ final class SessionAlarmState {
     }
 
     private boolean exceedsDiskShare(RoutingResult target, boolean persistent) {
-        return alarms.hasDiskShareAlarm() 
-&& (target.exceedsDiskShare(persistent) || (producers.disk.mustDiscard() && transactions.count() > 0));
+        return alarms.hasDiskShareAlarm()
+                && (target.exceedsDiskShare(persistent) || (producers.disk.mustDiscard() && transactions.count() > 0));
     }
 
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
@@ -136,8 +137,8 @@ final class SessionAlarmState {
     @Nullable
     BlockedReason blockPublish(@Nullable Producer producer, RoutingResult target, boolean persistent) {
         return producer == null || (producer.credit() != null && !exceedsDiskShare(target, persistent))
- ? null
- : block(target, persistent);
+                ? null
+                : block(target, persistent);
     }
 
     /** Returns the alarm for which a request must wait, or null. */
@@ -147,7 +148,8 @@ final class SessionAlarmState {
                 || (listener.requestsTimeOut() && !exceedsDiskShareOfUser(target, persistent))) {
             return null;
         }
-        if (context.memory.isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent) && !target.exceedsMemoryShare()) {
+        if (context.memory.isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
+                && !target.exceedsMemoryShare()) {
             return null; // parked publishes would wait for their own memory, which only a queue can page out
         }
         track(target, persistent);

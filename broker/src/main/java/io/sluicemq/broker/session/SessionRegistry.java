@@ -21,7 +21,6 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.vhost.VirtualHost;

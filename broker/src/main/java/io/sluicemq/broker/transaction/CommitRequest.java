@@ -179,7 +179,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private boolean replacesWhatItConsumes() {
         Predicate<QueueProxy> blocked =
                 each -> here.alarms.blocksAllProducers() || each.queue().alarm().blocksProducers()
- || (here.alarms.hasDiskShareAlarm() && each.queue().disk().isLimited());
+                        || (here.alarms.hasDiskShareAlarm() && each.queue().disk().isLimited());
         LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
                 .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
         LongSummaryStatistics removed = removedEntries().stream()

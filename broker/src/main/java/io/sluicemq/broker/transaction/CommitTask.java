@@ -95,7 +95,8 @@ final class CommitTask implements Runnable {
         }
         if (here.journalBackpressure.hasWaitingWrites()
                 && all.stream()
-                        .anyMatch(each -> each.route.mustWaitForJournal(here.journalBackpressure, session, each.durable))) {
+                        .anyMatch(each -> each.route.mustWaitForJournal(here.journalBackpressure, session,
+                                each.durable))) {
             awaitJournal();
         } else if (append()) {
             finish();
@@ -122,7 +123,7 @@ final class CommitTask implements Runnable {
 
     private void awaitJournal() {
         here.journalBackpressure.awaitCapacity(this, request.batches.keySet().stream().map(QueueProxy::queue).toList(),
- session, true);
+                session, true);
         request.buffer.onAbort(this::abort);
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
         session.onCommitAwaitsJournal(RoutingResult.of(request.targets()));

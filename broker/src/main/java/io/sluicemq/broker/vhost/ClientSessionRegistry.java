@@ -108,7 +108,8 @@ public final class ClientSessionRegistry {
             update(found, found.state.with(request.expiryMillis(), 0));
             host.home().whenDurable(() -> request.response().done(loop(), new Opened(found, true)));
         } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
-new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode, request.response())) {
+                new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
+                request.response())) {
             if (found != null) {
                 end(found);
             }

@@ -170,7 +170,8 @@ public final class TopologyWriter {
         var declared = routingSpec(spec).with(ownership);
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            if (spec.durable() && !chargeReserve(session, ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
+            if (spec.durable() && !chargeReserve(session,
+                    ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
                 return;
             }
             long bytes = HeapSizeEstimator.ofExchange(declared);
@@ -474,7 +475,7 @@ public final class TopologyWriter {
         boolean owned = options.exclusive() || options.deletedWithConnection();
         boolean durable = options.durable() && !owned;
         if (durable && !chargeReserve(session, () -> TopologyRecord.QueueDeclared
-.of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
+                .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
             return;
         }
         if (!host.usage().queues().tryAcquire()) {

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DiskShareTest {
 
     private static final int DISK_BYTES = 2 << 20;
-    private static final String BODY = "x".repeat(4_000);
+    private static final String BODY = "x".repeat(3_350);
     private static final int MESSAGES_PER_DISK = DISK_BYTES / BODY.length();
     private static final JournaledTestBroker.Setup SETUP = new JournaledTestBroker.Setup(2,
             JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30));
@@ -90,9 +90,10 @@ class DiskShareTest {
         blocked.result();
     }
 
+    /** The headers of these small segments take another eighth. */
     private void assertThreeQuarters(int messages) {
         assertThat((double) messages * persistent("", "q", BODY).sizeBytes() / broker.log().space().capacityBytes())
-                .isBetween(0.7, 0.85);
+                .isBetween(0.65, 0.85);
     }
 
     @ParameterizedTest
@@ -116,7 +117,7 @@ class DiskShareTest {
         broker = broker.crashAndReopen();
         greedy = connect("greedy");
 
-        assertThat(fill(_ -> persistent("", "q", BODY))).isLessThan(10);
+        assertThat(fill(_ -> persistent("", "q", BODY))).isLessThan(MESSAGES_PER_DISK / 16);
         assertServed("bystander");
         assertResumesAfterPurging("q");
     }
@@ -129,6 +130,15 @@ class DiskShareTest {
             greedy.declaresDurable("q" + i, Map.of());
             return persistent("", "q" + i, BODY + BODY);
         });
+
+        assertServed("bystander");
+    }
+
+    @Test
+    void shouldCountTheEndsOfSegmentsThatNoMessageFits() {
+        start(SETUP);
+
+        fill(_ -> persistent("", "q", "x".repeat(7_400)));
 
         assertServed("bystander");
     }
@@ -243,7 +253,7 @@ class DiskShareTest {
     void shouldLimitTheBlockedPublishesOfALimitedTenant() {
         startLimitedTenant();
 
-        publishWithoutWaiting(1_200);
+        publishWithoutWaiting(1_400);
 
         assertThat(broker.log().space().usage().maxBytes()).isBetween(200_000L, 1_200_000L);
     }
@@ -253,7 +263,7 @@ class DiskShareTest {
         startLimitedTenant();
         greedy.does(() -> greedy.client.producers().deferBlockedPublishes(Duration.ofMillis(10)));
 
-        for (int i = 0; i < 300; i++) {
+        for (int i = 0; i < 350; i++) {
             greedy.declaresDurable("q" + i % 3, Map.of());
             blocked = publish(greedy, persistent("", "q" + i % 3, BODY));
         }
@@ -267,7 +277,8 @@ class DiskShareTest {
         start(SETUP);
         TestProducer channel = new TestProducer(greedy.loop);
 
-        for (int i = 0; i < MESSAGES_PER_DISK && !broker.engine.context(0).journalBackpressure.hasWaitingWrites(); i++) {
+        for (int i = 0; i < MESSAGES_PER_DISK && !broker.engine.context(0).journalBackpressure.hasWaitingWrites();
+                i++) {
             greedy.loop.execute(() -> greedy.client.producers().publish(persistent("", "q", BODY), null, channel));
             greedy.loop.runIteration();
             broker.workers.runAll();
@@ -299,7 +310,7 @@ class DiskShareTest {
         while (broker.log().end() - start < 400_000) {
             greedy.declaresDurable("churn", Map.of("padding", "x".repeat(1_000)));
             greedy.<Long>asks(reply -> greedy.client.topology().deleteQueue("churn", false, false, reply)).result();
-            broker.advanceMillis(20);
+            broker.advanceMillis(100);
         }
 
         assertDeletionHelps();

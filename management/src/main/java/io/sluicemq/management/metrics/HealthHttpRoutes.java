@@ -21,7 +21,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -39,7 +38,8 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
                 HttpRoute.open("/health/live", "200 if all event loops respond in time, else 503", this::live),
                 HttpRoute.open(
                         "/health/ready",
-                        "200 if the broker serves clients, also during an alarm, else 503 with the reasons", this::ready),
+                        "200 if the broker serves clients, also during an alarm, else 503 with the reasons",
+                        this::ready),
                 HttpRoute.open("/health/leader", "200 on the cluster's leader or a single broker, else 503",
                         this::leader),
                 HttpRoute.open(
@@ -66,7 +66,7 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
             if (alarm.isEmpty()) {
                 causes.add(NotReadyReason.LOOPS_STUCK);
             } else if (causes.isEmpty() && alarm.get().isPresent()) {
- causes.add(alarm.get().get().memory() ? NotReadyReason.MEMORY_ALARM : NotReadyReason.JOURNAL_FULL);
+                causes.add(alarm.get().get().memory() ? NotReadyReason.MEMORY_ALARM : NotReadyReason.JOURNAL_FULL);
             }
         }
         return causes;

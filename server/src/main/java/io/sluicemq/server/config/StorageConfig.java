@@ -37,7 +37,8 @@ public record StorageConfig(String sync, Duration syncInterval, long diskFreeLim
         return new StorageConfig(
                 storage.get(StorageConfigKeys.SYNC),
                 storage.get(StorageConfigKeys.SYNC_INTERVAL),
-                Math.max(freeLimit, OptionType.percentOf(diskBytes, 100 - storage.get(StorageConfigKeys.MAX_DISK_USAGE))),
+                Math.max(freeLimit,
+                        OptionType.percentOf(diskBytes, 100 - storage.get(StorageConfigKeys.MAX_DISK_USAGE))),
                 Math.toIntExact(segmentSize),
                 maxSize);
     }

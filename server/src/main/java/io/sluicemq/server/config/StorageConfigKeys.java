@@ -30,7 +30,7 @@ public final class StorageConfigKeys {
             "disk-free-limit",
             OptionType.SIZE,
             "Minimum free disk space. Below it producers are blocked; consumers are never blocked. The"
-+ " default is at most a sixteenth of the file system.")
+                    + " default is at most a sixteenth of the file system.")
             .atLeast(0L)
             .defaultsTo(64L << 20);
 
@@ -46,7 +46,7 @@ public final class StorageConfigKeys {
             "segment-size",
             OptionType.SIZE.where("a multiple of 4KiB", bytes -> bytes % 4096 == 0),
             "Size of a journal segment file. Disk space is reclaimed one segment at a time, so the"
-+ " default is at most 1/128 of the file system or of `max-size`, but at least 1MiB.")
+                    + " default is at most 1/128 of the file system or of `max-size`, but at least 1MiB.")
             .between(1L << 20, 1L << 30)
             .defaultsTo(64L << 20);
 

@@ -415,7 +415,7 @@ final class Simulation {
         checker.check();
         checker.checkBackoff();
         checker.checkIdleCredit();
-        InvariantViolationError.unless(!new EngineInspector(broker.engine()).hasDiskLimits(),
+        InvariantViolationError.unless(!new EngineInspector(broker.engine).hasDiskLimits(),
                 "a share of the disk still applies although the disk is unlimited");
         peers.forEach(SimulatedClient::checkWaiting);
         for (PendingCommand each : List.copyOf(open)) {

@@ -133,7 +133,8 @@ final class StompInput implements BodyAssembler.Listener {
         }
         if (receivedBytes > BodyStore.THRESHOLD_BYTES && receivedBytes - part <= BodyStore.THRESHOLD_BYTES
                 && hasContent()) {
-            connection.onLargeBody(Objects.requireNonNull(frame), declaredBytes < 0 ? BodyStore.MAX_BYTES : declaredBytes);
+            connection.onLargeBody(Objects.requireNonNull(frame),
+                    declaredBytes < 0 ? BodyStore.MAX_BYTES : declaredBytes);
         }
         body.append(in, in.readerIndex(), part);
         if (!in.skipBytes(part).isReadable() || connection.isClosing()) {

@@ -74,7 +74,8 @@ public final class EngineInspector {
 
     /** Whether a disk alarm is active, or a queue is marked as having reached its share of the disk. */
     public boolean hasDiskLimits() {
-        return engine.context(0).alarms.hasAnyDiskAlarm() || queues().stream().anyMatch(each -> each.disk().isLimited());
+        return engine.context(0).alarms.hasAnyDiskAlarm()
+                || queues().stream().anyMatch(each -> each.disk().isLimited());
     }
 
     public boolean waitsForJournal() {

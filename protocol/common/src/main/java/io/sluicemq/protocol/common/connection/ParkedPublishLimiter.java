@@ -262,7 +262,8 @@ public final class ParkedPublishLimiter {
         ProducerOperations broker = connection.session().producers();
         if (broker.isResourceAlarmActive()) {
             pauseWhile(() -> bodyBytes > softLimit() - bytes - broker.transactionBytes()
-                    && !broker.canParkOnDisk(bodyBytes) && !isShared() && broker.isUnderAlarm(exchange, routingKey, persistent));
+                    && !broker.canParkOnDisk(bodyBytes) && !isShared()
+                    && broker.isUnderAlarm(exchange, routingKey, persistent));
         }
     }
 
