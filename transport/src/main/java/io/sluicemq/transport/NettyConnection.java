@@ -130,7 +130,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void channelActive(ChannelHandlerContext active) {
         origin = ConnectionOrigin.accepted(channel, options.clients());
-        timeout = loop.schedule(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
+        timeout = loop.scheduleTimeout(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
         if (!connections.register(this)) {
             abort();
         }
@@ -567,7 +567,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
         closing = true;
         timeout.cancel();
-        timeout = loop.schedule(options.closeTimeout().toNanos(), this::onCloseTimeout);
+        timeout = loop.scheduleTimeout(options.closeTimeout().toNanos(), this::onCloseTimeout);
         releaseInput();
         scheduleFlush();
         if (draining && !channel.isOpen()) {

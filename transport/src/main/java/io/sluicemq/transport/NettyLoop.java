@@ -23,6 +23,8 @@ final class NettyLoop implements Loop {
 
     private static final Logger LOG = LoggerFactory.getLogger(NettyLoop.class);
 
+    private static final long MAX_TIMEOUT_EXTENSION_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final int index;
     private final BatchingEventLoop eventLoop;
     private final TaskFailureHandler failures;
@@ -98,6 +100,31 @@ final class NettyLoop implements Loop {
         ScheduledFuture<?> future = eventLoop.schedule(() -> runGuarded(task), Math.max(0, delayNanos),
                 TimeUnit.NANOSECONDS);
         return () -> future.cancel(false);
+    }
+
+    @Override
+    public Timer scheduleTimeout(long delayNanos, Runnable task) {
+        return new PeerTimeout(Math.max(0, delayNanos), task);
+    }
+
+    /**
+     * Netty polls the sockets before it runs a timer that another timer has started. A timer that is late also waits for
+     * input that the pause has held up elsewhere, such as in a relay or in a TCP retransmission.
+     */
+    private final class PeerTimeout implements Timer {
+
+        private Timer current;
+
+        PeerTimeout(long delayNanos, Runnable task) {
+            long dueNanos = nanoTime() + delayNanos;
+            current = schedule(delayNanos,
+                    () -> current = schedule(Math.min(nanoTime() - dueNanos, MAX_TIMEOUT_EXTENSION_NANOS), task));
+        }
+
+        @Override
+        public void cancel() {
+            current.cancel();
+        }
     }
 
     @Override

@@ -147,7 +147,7 @@ public final class TcpConnector implements OutboundConnector {
         }
 
         void start(BridgeTlsConfig tls) {
-            timer = loop.schedule(timeout.toNanos(), () -> fail("timeout resolving the host name"));
+            timer = loop.scheduleTimeout(timeout.toNanos(), () -> fail("timeout resolving the host name"));
             try {
                 lookups.execute(() -> resolve(tls));
             } catch (RejectedExecutionException e) {
@@ -188,7 +188,7 @@ public final class TcpConnector implements OutboundConnector {
                 return;
             }
             channel = socket;
-            timer = loop.schedule(
+            timer = loop.scheduleTimeout(
                     timeout.toNanos(), () -> abandon(socket, "timeout after " + OptionType.DURATION.format(timeout)));
             loops.configure(socket, OPTIONS);
             socket.config().setConnectTimeoutMillis(0);

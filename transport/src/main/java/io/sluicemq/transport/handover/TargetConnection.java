@@ -59,7 +59,7 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     TargetConnection(HandoverService service, TransportConnection socket) {
         super(service, socket);
-        timeout = loop().schedule(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS), this::onHandshakeAborted);
+        timeout = loop().scheduleTimeout(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS), this::onHandshakeAborted);
     }
 
     // ---- the handshake between the shards

@@ -106,7 +106,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
         this.handshakeDeadline = loop.nanoTime() + limits.handshakeTimeout().toNanos();
-        this.timeout = loop.schedule(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
+        this.timeout = loop.scheduleTimeout(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
 
     // ---- implemented by the protocol
@@ -186,7 +186,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return () -> {
             if (phase == Phase.HANDSHAKE) {
                 handshakeDeadline = loop.nanoTime() + remaining;
-                timeout = loop.schedule(remaining, this::onHandshakeTimeout);
+                timeout = loop.scheduleTimeout(remaining, this::onHandshakeTimeout);
             }
         };
     }
@@ -498,7 +498,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void awaitCloseResponse() {
         if (phase != Phase.CLOSED) {
             enter(Phase.CLOSING_BY_BROKER);
-            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
             pauses.end(true);
             parkedPublishes.end();
             release();
@@ -570,7 +570,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void close() {
         markClosed();
         if (framed.isHeld()) {
-            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
         } else {
             transport.close();
         }
@@ -583,7 +583,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         markClosed();
         if (framed.isHeld()) {
             successor = next;
-            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
         } else {
             next.run();
         }
