@@ -30,6 +30,7 @@ import io.sluicemq.transport.ClientPolicy;
 import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
@@ -65,6 +66,7 @@ final class BrokerRuntime {
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
     private final ResourceRegistry resources = new ResourceRegistry();
+    private final SocketBudget sockets;
     private final ManagementEndpoints management;
     private @Nullable DataDirectory data;
 
@@ -83,7 +85,9 @@ final class BrokerRuntime {
 
     private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
         this.started = started;
-        this.management = new ManagementEndpoints(this, started);
+        NetworkPlan network = NetworkPlan.ofProcess(started);
+        this.sockets = new SocketBudget(network.sockets(), resources);
+        this.management = new ManagementEndpoints(this, started, network.httpConnections());
     }
 
     static BrokerRuntime start(ReloadableConfig.LoadedConfig loaded) {
@@ -148,7 +152,7 @@ final class BrokerRuntime {
         List<String> held = started.shards() == null
                 ? config.virtualHosts()
                 : engine.unplacedVirtualHosts(config, settings().documents().readShard(started.shards().list()));
-        engine.start(config, held, cluster, users().authenticator(), failures, onJournalFailed);
+        engine.start(config, held, cluster, users().authenticator(), sockets, failures, onJournalFailed);
     }
 
     /**
@@ -240,7 +244,7 @@ final class BrokerRuntime {
             ClientPolicy clients, String key) {
         LimitsConfig limits = config().limits();
         ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
-        ListenerOptions options = defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
+        ListenerOptions options = defaults.withMaxConnections(limits.maxConnections())
                 .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout())
                 .withSecurity(tls, clients);
         try {
@@ -249,6 +253,10 @@ final class BrokerRuntime {
             String hint = Objects.requireNonNull(e.getMessage()).endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
+    }
+
+    SocketBudget sockets() {
+        return sockets;
     }
 
     ShardTunnel shardTunnel() {

@@ -29,10 +29,12 @@ final class NettyLoop implements Loop {
     private final BatchingEventLoop eventLoop;
     private final TaskFailureHandler failures;
     private final DeferredLoopWork iteration;
+    private final UnflushedOutput unflushed;
     private boolean ending;
     private long executed;
 
-    NettyLoop(int index, BatchingEventLoop eventLoop, TaskFailureHandler failures) {
+    NettyLoop(int index, BatchingEventLoop eventLoop, TaskFailureHandler failures, long maxUnflushedBytes) {
+        this.unflushed = new UnflushedOutput(maxUnflushedBytes);
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
@@ -143,6 +145,10 @@ final class NettyLoop implements Loop {
 
     SocketReadCoalescer coalescer() {
         return eventLoop.coalescer;
+    }
+
+    UnflushedOutput unflushed() {
+        return unflushed;
     }
 
     TaskFailureHandler failures() {

@@ -94,7 +94,7 @@ class TcpListenerIT {
 
     @BeforeEach
     void start() {
-        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1), allocator);
+        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1), SocketBudget.unlimited(), allocator);
     }
 
     @AfterEach
@@ -241,7 +241,7 @@ class TcpListenerIT {
     @Test
     void shouldRefuseConnectionsBeyondTheLimit() throws Exception {
         try (var log = new LogCapture()) {
-            listen(OPTIONS.withLimits(3, 100), StubProtocol.echo());
+            listen(OPTIONS.withMaxConnections(3), StubProtocol.echo());
             for (int i = 0; i < 3; i++) {
                 ping(connect());
             }
@@ -253,25 +253,6 @@ class TcpListenerIT {
 
             sockets.getFirst().close();
             await().until(() -> listener.counters().open() == 2);
-            ping(connect());
-        }
-    }
-
-    @Test
-    void shouldRefuseUnauthenticatedConnectionsBeyondTheLimit() throws Exception {
-        try (var log = new LogCapture()) {
-            listen(OPTIONS.withLimits(100, 2), StubProtocol.echo());
-            ping(connect());
-            ping(connect());
-            connect();
-            connect();
-            assertRefused(connect());
-            assertThat(log.atLeast(Level.WARN)).singleElement()
-                    .satisfies(
-                            event -> assertThat(event.getFormattedMessage()).contains("unauthenticated connections"));
-
-            sockets.get(2).close();
-            await().until(() -> listener.counters().unauthenticated() == 1);
             ping(connect());
         }
     }
@@ -426,7 +407,7 @@ class TcpListenerIT {
     @Test
     void shouldServeOthersWhileOnePeerFloods() throws Exception {
         loops.close();
-        loops = new NettyLoopGroup(1, kind, failures, Duration.ofMillis(1), allocator);
+        loops = new NettyLoopGroup(1, kind, failures, Duration.ofMillis(1), SocketBudget.unlimited(), allocator);
         listen(OPTIONS, StubProtocol.echo(), new StubProtocol("SINK", SinkingSession::new));
         var stop = new AtomicBoolean();
         List<CompletableFuture<Void>> floods = new ArrayList<>();

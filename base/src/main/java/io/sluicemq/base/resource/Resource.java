@@ -31,11 +31,12 @@ public enum Resource {
 
     JOURNAL_RESERVE(Unit.BYTES, "the journal's reserve", "new durable definitions and sessions are refused"),
 
-    DIRECT_MEMORY(Unit.BYTES, "direct memory", "deliveries wait"),
+    DIRECT_MEMORY(Unit.BYTES, "direct memory", "deliveries wait, and clients that do not read may be disconnected"),
 
     FILE_DESCRIPTORS(Unit.COUNT, "file descriptors", "new connections are refused"),
 
-    UNAUTHENTICATED_CONNECTIONS(Unit.COUNT, "connections before the login", "the oldest connections are closed"),
+    UNAUTHENTICATED_CONNECTIONS(Unit.BYTES, "memory for connections before the login",
+            "new connections replace the oldest idle ones"),
 
     HTTP_CONNECTIONS(Unit.COUNT, "HTTP connections", "idle connections are closed"),
 

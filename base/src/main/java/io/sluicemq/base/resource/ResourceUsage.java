@@ -14,6 +14,13 @@ public record ResourceUsage(Resource resource, long capacity, long used, long de
         holders = List.copyOf(holders);
     }
 
+    /** Returns a copy in which the holders of at least {@code amount} are also reported as limited. */
+    public ResourceUsage withLimitedFrom(long amount) {
+        return new ResourceUsage(resource, capacity, used, denials, holders.stream()
+                .map(each -> new HolderUsage(each.holder, each.used, each.limit, each.limited || each.used >= amount))
+                .toList());
+    }
+
     /**
      * @param used includes the holders below this one
      * @param limit the usage that the holder can reach, given what the others use now

@@ -174,6 +174,14 @@ public final class HttpApi {
          * @throws ApiException if the body is too large or the memory budget is exhausted
          */
         byte[] read();
+
+        /**
+         * Waits for the request's turn. Call once, before {@link #read}.
+         *
+         * @param user null if the request has no login
+         * @throws ApiException if the user or source address keeps too many requests running
+         */
+        default void admit(@Nullable String user) {}
     }
 
     /**
@@ -239,6 +247,7 @@ public final class HttpApi {
                 || !SMALL_BODY.matcher(headers.getOrDefault("content-length", "0")).matches()) {
             login(request);
         }
+        request.body().admit(null);
         return leader.forward(request);
     }
 
@@ -267,6 +276,9 @@ public final class HttpApi {
         CsrfGuard.check(request);
         if (route.method().equals("PUT")) { // other methods refer to existing names, and a connection's can be longer
             match.path().forEach(ApiRequest::checkLength);
+        }
+        if (login != null || !request.rawPath().startsWith("/health/")) { // probes never wait behind other requests
+            request.body().admit(login == null ? null : login.user().name());
         }
         // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();

@@ -3,6 +3,11 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
@@ -81,7 +86,8 @@ public final class HttpServer implements AutoCloseable {
     private volatile HttpApi.@Nullable Responder api;
     private volatile @Nullable Server server;
     private volatile boolean closed;
-    private final Semaphore requestPermits;
+    private final HttpConnectionLimiter connections;
+    private final ResourceLedger requestPermits;
     private final Semaphore bodyBudgetKib;
     private final Map<Connection, Scheduler.Task> timeouts = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
@@ -95,7 +101,8 @@ public final class HttpServer implements AutoCloseable {
         this.socket = socket;
         this.firstClient = firstClient;
         this.tls = options.tls();
-        this.requestPermits = new Semaphore(options.maxRequests());
+        this.requestPermits = new ResourceLedger(Resource.HTTP_CONNECTIONS, options.maxRequests());
+        this.connections = new HttpConnectionLimiter(options.maxConnections());
         // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size.
         long largest = options.maxRequestBytes();
         this.bodyBudgetKib = new Semaphore(kibibytes(
@@ -192,7 +199,7 @@ public final class HttpServer implements AutoCloseable {
         connector.setIdleTimeout(options.requestTimeout().toMillis());
         connector.setAcceptQueueSize(64);
         connector.addBean(new TimeoutListener(connector));
-        jetty.addBean(new NetworkConnectionLimit(options.maxConnections(), connector));
+        connector.addBean(connections);
         jetty.addConnector(connector);
         jetty.setHandler(new RequestHandler());
         jetty.setErrorHandler(HttpServer::onMalformedRequest);
@@ -243,6 +250,10 @@ public final class HttpServer implements AutoCloseable {
                 throw new IllegalStateException("cannot reload the HTTP server certificate", e);
             }
         }
+    }
+
+    public ResourceUsage connectionUsage() {
+        return connections.usage();
     }
 
     /** Returns the bound port. */
@@ -318,19 +329,25 @@ public final class HttpServer implements AutoCloseable {
 
         @Override
         public boolean handle(Request request, Response response, Callback callback) throws Exception {
-            Request.addCompletionListener(request, failure -> resetTimeout(request, false));
+            Request.addCompletionListener(request, _ -> {
+                resetTimeout(request, false);
+                connections.awaitClient(request.getConnectionMetaData().getConnection());
+            });
+            connections.awaitClient(request.getConnectionMetaData().getConnection());
             RequestBody body = new RequestBody(request);
             ApiResponse result;
             if (body.isEmpty()) {
                 resetTimeout(request, true);
             }
             try {
-                body.acquirePermit();
                 result = respond(request, body);
             } catch (ApiException e) {
                 result = e.toResponse();
             } finally {
                 body.release();
+            }
+            if (connections.isFull()) {
+                result = result.withHeader("Connection", "close"); // busy connections take turns with new ones
             }
             HttpResponseWriter.send(request, response, callback, body.discard(result));
             return true;
@@ -343,6 +360,7 @@ public final class HttpServer implements AutoCloseable {
         private final Request request;
         private final long length;
         private final InputStream in;
+        private @Nullable Share permits;
         private boolean hasPermit;
         private int reservedKib;
         private boolean read;
@@ -365,11 +383,27 @@ public final class HttpServer implements AutoCloseable {
             return length == 0;
         }
 
-        void acquirePermit() {
+        @Override
+        public void admit(@Nullable String user) {
+            connections.protect(request);
+            permits = requestPermits.share(user == null
+                    ? Holder.source(String.valueOf(Request.getRemoteAddr(request)))
+                    : new Holder(null, Holder.Kind.USER, user));
+            acquirePermit();
+        }
+
+        private void acquirePermit() {
+            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PERMIT_TIMEOUT_SECONDS);
+            Semaphore available = new Semaphore(0);
+            Runnable onAvailable = available::release;
             try {
-                hasPermit = requestPermits.tryAcquire(PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+                do {
+                    hasPermit = Objects.requireNonNull(permits).acquireOrWait(1, onAvailable);
+                } while (!hasPermit && available.tryAcquire(deadline - System.nanoTime(), TimeUnit.NANOSECONDS));
             } catch (InterruptedException e) {
                 throw ApiException.interrupted();
+            } finally {
+                requestPermits.cancelWait(onAvailable);
             }
             if (!hasPermit) {
                 throw ApiException.busy("too many concurrent HTTP requests");
@@ -379,7 +413,7 @@ public final class HttpServer implements AutoCloseable {
         private void releasePermit() {
             if (hasPermit) {
                 hasPermit = false;
-                requestPermits.release();
+                Objects.requireNonNull(permits).release(1);
             }
         }
 

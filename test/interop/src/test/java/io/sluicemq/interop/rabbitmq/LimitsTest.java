@@ -88,16 +88,8 @@ class LimitsTest {
                 peer.send(RawAmqp091Client.HEADER);
                 peer.expect(0, AMQP.Connection.Start.class);
             }
-            RawAmqp091Client oneTooMany = lab.dial();
-            assertThat(oneTooMany.readToEnd()).isEmpty();
-            waiting[0].close();
-            await().atMost(Duration.ofSeconds(5)).until(() -> {
-                try {
-                    return lab.connect().isOpen();
-                } catch (IOException e) {
-                    return false;
-                }
-            });
+            assertThat(lab.connect().isOpen()).isTrue();
+            assertThat(waiting[0].readToEnd()).isEmpty();
             lab.cleanUp();
         }
     }

@@ -54,6 +54,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     private static final int MAX_EXCUSED_WAITS = 4;
 
+    /** The estimated heap of an established TLS session with its ciphers. */
+    private static final int TLS_SESSION_BYTES = 10 << 10;
+
     private final TransportConnection transport;
     private final Loop loop;
     private final ConnectionLogger log;
@@ -192,7 +195,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     protected void onHandshakeTimeout() {
-        if (mayLogInLater() && transport.deferLogin()) {
+        if (mayLogInLater()) {
             loginDeferred = true;
             return;
         }
@@ -293,8 +296,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             connected.close(Callback.always(() -> {}));
             return false;
         }
-        if (loginDeferred) {
-            transport.authenticated();
+        transport.authenticated();
+        if (transport.entryPoint().tls()) {
+            connected.connectionMemory().adjust(TLS_SESSION_BYTES);
         }
         session = connected;
         turns.open(connected.loopTime());
