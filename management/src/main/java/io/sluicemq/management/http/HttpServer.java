@@ -36,6 +36,7 @@ import org.eclipse.jetty.http.HttpStatus;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.io.Content;
+import org.eclipse.jetty.io.EofException;
 import org.eclipse.jetty.io.ssl.SslConnection;
 import org.eclipse.jetty.server.ConnectionFactory;
 import org.eclipse.jetty.server.ConnectionMetaData;
@@ -349,7 +350,11 @@ public final class HttpServer implements AutoCloseable {
             if (connections.isFull()) {
                 result = result.withHeader("Connection", "close"); // busy connections take turns with new ones
             }
-            HttpResponseWriter.send(request, response, callback, body.discard(result));
+            try {
+                HttpResponseWriter.send(request, response, callback, body.discard(result));
+            } catch (IOException e) {
+                callback.failed(new EofException(e)); // the connection is gone, which Jetty need not log
+            }
             return true;
         }
     }

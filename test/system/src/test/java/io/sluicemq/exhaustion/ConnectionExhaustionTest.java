@@ -188,6 +188,7 @@ class ConnectionExhaustionTest {
                 broker.assertIsolated(Resource.HTTP_CONNECTIONS, SOURCE);
             }
             broker.assertRecovered(Resource.HTTP_CONNECTIONS);
+            assertThat(broker.process().log()).noneMatch(line -> line.contains("Exception"));
         }
     }
 }
