@@ -73,7 +73,8 @@ http:
   #host: "127.0.0.1"
   # TCP port to listen on. 0 picks a free port.
   #port: 15672
-  # Maximum open connections. Further connections wait to be accepted.
+  # Maximum open connections, limited to an eighth of the available file descriptors. Further connections
+  # wait, and replace idle ones.
   #max-connections: 256
   # Maximum size of a request body, such as a published message.
   #max-request-size: 8MiB
@@ -300,12 +301,14 @@ groups:
 
 # Broker-wide resource limits.
 limits:
-  # Maximum open connections per listener. Further connections are closed immediately.
-  #max-connections: 65536
-  # Maximum connections per listener that have not logged in. Further connections are closed immediately.
+  # Maximum open connections per listener. Further connections are closed immediately. By default, each user
+  # reaches its share of file descriptors or connection memory first.
+  #max-connections: 1000000
+  # Maximum connections of all listeners that have not logged in. Further connections wait, and replace idle
+  # ones.
   #max-unauthenticated-connections: 4096
   # Maximum time for a new connection to log in and open a virtual host. OpenWire and Core connections may
-  # wait longer, up to half of `max-unauthenticated-connections`.
+  # wait longer, until a new connection needs their place.
   #handshake-timeout: 10s
   # Failed logins allowed per user name and client address (IPv6: per /64), as a burst and then per minute. An
   # address with as many failing names, or five times as many failures, admits only users who have logged in

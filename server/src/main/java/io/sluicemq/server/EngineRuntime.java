@@ -126,7 +126,8 @@ final class EngineRuntime {
             SocketBudget sockets,
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
-        loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay(), sockets);
+        loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay(),
+                sockets);
         virtualHosts.addAll(config.virtualHosts());
         ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, cluster, this::links);
         BrokerConfig brokerConfig = new BrokerConfig(held, config.limits().messageMemory())

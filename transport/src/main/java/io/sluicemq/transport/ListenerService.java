@@ -4,7 +4,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.haproxy.HAProxyMessageDecoder;
-import io.netty.handler.ssl.SslHandler;
 import io.sluicemq.api.transport.Protocol;
 import java.time.Duration;
 import java.util.List;
@@ -84,7 +83,8 @@ public final class ListenerService {
             accepted.pipeline().addLast(handler);
         }
         NettyConnection connection = new NettyConnection(
-                loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections, loop.failures());
+                loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections,
+                loop.failures());
         if (relayed) {
             connection.expectRelayHeader();
         }

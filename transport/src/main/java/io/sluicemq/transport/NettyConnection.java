@@ -8,14 +8,12 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
-import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.haproxy.HAProxyMessage;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
-import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.OutboundConnector;
@@ -145,7 +143,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
-        ReceiveBufferAllocator.limit(channel, 
+        ReceiveBufferAllocator.limit(channel,
                 () -> Math.min(account.windowBytes(), engine == null ? DETECTION_READ_BYTES : engine.maxReadBytes()));
     }
 

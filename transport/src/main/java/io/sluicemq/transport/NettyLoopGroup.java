@@ -66,7 +66,8 @@ public final class NettyLoopGroup implements AutoCloseable {
         this.allocator = allocator;
         group = new BatchingGroup(count, threads, kind.handlerFactory(), maxReadDelay.toNanos());
         for (EventExecutor eventLoop : group) {
-            loops.add(new NettyLoop(loops.size(), (BatchingEventLoop) eventLoop, failures, budget.unflushedBytes() / count));
+            loops.add(new NettyLoop(loops.size(), (BatchingEventLoop) eventLoop, failures,
+                    budget.unflushedBytes() / count));
         }
     }
 

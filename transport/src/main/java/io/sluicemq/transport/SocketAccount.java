@@ -243,8 +243,9 @@ final class SocketAccount {
     }
 
     void abortForMemory() {
-        abort(LogEvent.DIRECT_MEMORY_LIMIT, "it has stalled with " + Resource.Unit.BYTES.format(outputBytes + inputBytes)
-                + " in its buffers, and " + memory.holder() + " has used its share of direct memory");
+        abort(LogEvent.DIRECT_MEMORY_LIMIT,
+                "it has stalled with " + Resource.Unit.BYTES.format(outputBytes + inputBytes)
+                        + " in its buffers, and " + memory.holder() + " has used its share of direct memory");
     }
 
     private void abort(LogEvent event, String reason) {

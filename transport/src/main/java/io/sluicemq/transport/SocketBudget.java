@@ -104,7 +104,8 @@ public final class SocketBudget {
     SocketAccount admitOrWait(String address, boolean tls, boolean relayed, Runnable onAvailable) {
         int maxClients = limits.clientSockets() - (relayed ? limits.clientSockets() / 16 : 0);
         ConnectionTable.Entry entry = handshakes.admitOrWait(
-                address, HANDSHAKE_BYTES + (tls ? TLS_HANDSHAKE_BYTES : 0), () -> tryAddClient(maxClients), onAvailable);
+                address, HANDSHAKE_BYTES + (tls ? TLS_HANDSHAKE_BYTES : 0), () -> tryAddClient(maxClients),
+                onAvailable);
         return entry == null ? null : new SocketAccount(this, Holder.source(address), entry);
     }
 

@@ -8,7 +8,6 @@ import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.handler.ssl.SslProvider;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
@@ -280,7 +279,8 @@ public final class TcpConnector implements OutboundConnector {
                 channel = null;
                 timer.cancel();
                 NettyConnection connection = new NettyConnection(
-                        loop, loop.coalescer(), loop.unflushed(), account, socket, tls, List.of(), OPTIONS, connections, loop.failures());
+                        loop, loop.coalescer(), loop.unflushed(), account, socket, tls, List.of(), OPTIONS, connections,
+                        loop.failures());
                 socket.pipeline().replace(this, null, connection);
                 connection.startOutbound(handler);
             }

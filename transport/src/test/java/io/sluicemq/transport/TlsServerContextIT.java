@@ -48,7 +48,8 @@ class TlsServerContextIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final UnpooledByteBufAllocator allocator = new UnpooledByteBufAllocator(true);
     private final NettyLoopGroup loops =
-            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ofMillis(1), SocketBudget.unlimited(), allocator);
+            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ofMillis(1), SocketBudget.unlimited(),
+                    allocator);
     private final List<Authenticator.Peer> peers = new CopyOnWriteArrayList<>();
     private final List<Socket> sockets = new ArrayList<>();
     private TcpListener listener;

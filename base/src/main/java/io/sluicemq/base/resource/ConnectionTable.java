@@ -78,7 +78,8 @@ public final class ConnectionTable {
      * @param amount the positive cost, in the unit of the resource
      * @param acquireOther acquires whatever else the connection needs and an eviction frees; called under the lock
      */
-    public @Nullable Entry admitOrWait(String address, long amount, BooleanSupplier acquireOther, Runnable onAvailable) {
+    public @Nullable Entry admitOrWait(String address, long amount, BooleanSupplier acquireOther,
+            Runnable onAvailable) {
         List<Runnable> evictions;
         synchronized (this) {
             Share share = ledger.share(Holder.source(address));
@@ -236,6 +237,7 @@ public final class ConnectionTable {
     }
 
     private Source sourceOf(String address) {
-        return sources.computeIfAbsent(address, _ -> new Source(ledger.share(Holder.source(address)), clock.getAsLong()));
+        return sources.computeIfAbsent(address,
+                _ -> new Source(ledger.share(Holder.source(address)), clock.getAsLong()));
     }
 }

@@ -1,6 +1,5 @@
 package io.sluicemq.store.replica;
 
-import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.EOFException;
 import java.io.IOException;

@@ -40,7 +40,8 @@ class FrozenProcessTest {
 
     private static RawMqttClient connect(ExhaustedBroker broker, String id) throws IOException {
         RawMqttClient client = new RawMqttClient(broker.port(), 4, ExhaustedBroker.TIMEOUT);
-        client.write(RawMqttClient.encode(0x10, "MQTT", (byte) 4, (byte) 0xC2, KEEP_ALIVE_SECONDS, id, "guest", "guest"));
+        client.write(
+                RawMqttClient.encode(0x10, "MQTT", (byte) 4, (byte) 0xC2, KEEP_ALIVE_SECONDS, id, "guest", "guest"));
         assertThat(client.expect(RawMqttClient.CONNACK).reason()).isZero();
         return client;
     }

@@ -60,7 +60,8 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     TargetConnection(HandoverService service, TransportConnection socket) {
         super(service, socket);
-        timeout = loop().scheduleTimeout(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS), this::onHandshakeAborted);
+        timeout = loop().scheduleTimeout(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS),
+                this::onHandshakeAborted);
     }
 
     // ---- the handshake between the shards

@@ -3,7 +3,6 @@ package io.sluicemq.interop.rabbitmq;
 import static io.sluicemq.interop.lab.InteropFixture.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
@@ -16,7 +15,6 @@ import io.sluicemq.interop.lab.ConfirmRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.config.LimitConfigKeys;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
