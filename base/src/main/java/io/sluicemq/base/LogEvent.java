@@ -214,6 +214,10 @@ public enum LogEvent {
             "A chunk of a large message body could not be read, and the delivery was aborted. If the chunk is corrupt,"
                     + " the message is quarantined (`SMQ5105`). At most one line per 60 s per event loop.",
             "Check the disk. To find corrupt records, stop the broker and run `sluicemq journal verify`."),
+    INDEX_UNREADABLE(5108, Level.ERROR,
+            "A block of a queue's index could not be read. The queue waits at that block and retries, so that it skips"
+                    + " no message; other queues are unaffected. At most one line per 60 s per queue.",
+            "Check the disk. If the block is corrupt, stop the broker and run `sluicemq journal repair`, which rebuilds it."),
     CHECKPOINT_FAILED(5201, Level.WARN,
             "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
                     + " At most one line per 10 s.",

@@ -9,6 +9,7 @@ import io.sluicemq.store.disk.DiskRevokedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -311,6 +312,21 @@ public final class Journal {
         releaseListener.set(listener);
     }
 
+    /**
+     * Keeps a retained record on disk, even after its release, until no checkpoint that has begun by now is in use. This is
+     * for records that recovery reads because a checkpoint refers to them.
+     */
+    public void keepForCheckpoints(long position) {
+        Objects.requireNonNull(segments.find(position)).keepUntil(end() + 1);
+    }
+
+    /** Returns the start of each segment that is {@linkplain #keepForCheckpoints kept} for a retained checkpoint. */
+    public long[] keptSegments() {
+        long checkpoint = checkpointer.replayStart();
+        return Arrays.stream(segments.all()).filter(each -> each.neededUntil() > Math.max(each.end, checkpoint))
+                .mapToLong(each -> each.start).toArray();
+    }
+
     /** Protects the selected segments that have a retained record now, or receive a record later. */
     public SegmentPin pin(SegmentPin.Filter filter) {
         SegmentPin pin = new SegmentPin(this, filter);
@@ -417,7 +433,8 @@ public final class Journal {
         for (JournalSegment segment : segments.all()) {
             boolean reclaimable = segment.isIdle()
                     || isShortOfSpace() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
-            if (segment.end > replayStart && segment.end <= end && reclaimable) {
+            long neededUntil = segment.isIdle() ? segment.neededUntil() : segment.end;
+            if (neededUntil > replayStart && segment.end <= end && reclaimable) {
                 bytes += segment.sizeBytes();
             }
         }

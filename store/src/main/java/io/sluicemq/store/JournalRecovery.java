@@ -4,6 +4,7 @@ import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -53,6 +54,8 @@ final class JournalRecovery {
             return;
         }
         readIdentity();
+        visitor.begin(
+                new SegmentRecordSource(disk, new ActiveSegmentList(segments), SegmentHeader.maskOf(journalId())));
         CheckpointFile checkpoint = chooseCheckpoint();
         long from;
         if (checkpoint != null) {
@@ -84,7 +87,11 @@ final class JournalRecovery {
                     "invalid record, although " + checkpoint.name() + " shows that it was synced");
         }
         RecoveredRecordRetainer retainer = new RecoveredRecordRetainer(segments, end);
-        visitor.retainLive(retainer);
+        try {
+            visitor.retainLive(retainer);
+        } catch (UncheckedIOException e) {
+            throw Objects.requireNonNull(e.getCause());
+        }
         retainer.finish(disk.location());
     }
 

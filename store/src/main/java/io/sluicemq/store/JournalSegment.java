@@ -36,9 +36,21 @@ final class JournalSegment {
     /** Whether a record has been {@linkplain ChunkIndex#link linked}, so that each release needs a lookup. */
     volatile boolean hasLinks;
 
+    /** The segment is needed while recovery may start below this position. */
+    private final AtomicLong neededUntil = new AtomicLong();
+
     JournalSegment(long start, long end) {
         this.start = start;
         this.end = end;
+    }
+
+    /** Returns the position that both retained checkpoints must have reached before the segment is deleted. */
+    long neededUntil() {
+        return Math.max(end, neededUntil.get());
+    }
+
+    void keepUntil(long position) {
+        neededUntil.accumulateAndGet(position, Math::max);
     }
 
     String fileName() {

@@ -321,7 +321,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             if (!segment.isIdle() || compactor != null && compactor.isCompacting(segment)) {
                 continue;
             }
-            if (journal.isPinned(segment) || !areRemovalsSynced(segment)) {
+            if (segment.neededUntil() > replayStart || journal.isPinned(segment) || !areRemovalsSynced(segment)) {
                 continue;
             }
             segment.deleted = true;

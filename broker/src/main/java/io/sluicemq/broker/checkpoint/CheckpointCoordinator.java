@@ -22,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
@@ -67,6 +68,10 @@ public final class CheckpointCoordinator {
     private static final int GROWTH_FACTOR = 4;
     /** Unless the disk is full, reclaiming space waits this long for a regular checkpoint. */
     private static final long RECLAIM_DELAY_NANOS = TimeUnit.SECONDS.toNanos(5);
+    /** Recovery loads the index blocks that have changed since the checkpoint, so their entries must fit into memory. */
+    private static final int MEMORY_BYTES_PER_CHANGED_ENTRY = 256;
+    private static final int MIN_CHANGED_ENTRIES = 1 << 16;
+    private static final int MAX_CHANGED_ENTRIES = 1 << 21;
     private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final LogRateLimiter failures = new LogRateLimiter(RETRY_DELAY_NANOS);
@@ -113,6 +118,18 @@ public final class CheckpointCoordinator {
         last = journal.recovery().checkpoint();
         nextReclaimNanos = home.nanoTime();
         scheduleNext();
+        watchIndexChanges();
+    }
+
+    /** Draining a backlog barely grows the journal, but adds to the work of recovery. */
+    private void watchIndexChanges() {
+        long fitting = contexts[0].memory.budget().budgetBytes() / MEMORY_BYTES_PER_CHANGED_ENTRY / contexts.length;
+        // The large checkpoints of many queues must not be written continuously.
+        long entries = Math.clamp(Math.max(fitting, lastBytes / Long.BYTES), MIN_CHANGED_ENTRIES, MAX_CHANGED_ENTRIES);
+        for (LoopContext context : contexts) {
+            home.send(context.loop, () -> context.journal().watchIndexChanges(entries,
+                    () -> home.execute(() -> checkpointNow(() -> {}))));
+        }
     }
 
     private void scheduleNext() {
@@ -215,6 +232,7 @@ public final class CheckpointCoordinator {
 
     private void begin() {
         written = 0;
+        watchIndexChanges();
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
@@ -339,6 +357,12 @@ public final class CheckpointCoordinator {
     }
 
     private void commit() {
+        long[] kept = journal.keptSegments();
+        if (kept.length > 0) {
+            ByteBuffer chunk = chunk(1 + Long.BYTES * kept.length).put(CheckpointChunkType.KEPT_SEGMENTS);
+            Arrays.stream(kept).forEach(chunk::putLong);
+            append(chunk.flip());
+        }
         requireNonNull(current).commit(home, this::onCommitted);
     }
 

@@ -103,6 +103,8 @@ public final class BrokerJournal implements JournalListener {
     private long pauseAt = Long.MAX_VALUE;
     private Runnable sampleDue = () -> {};
     private boolean awaitsSample;
+    private long indexChangesLeft = Long.MAX_VALUE;
+    private Runnable indexChanged = () -> {};
 
     public BrokerJournal(Journal journal, Loop loop, Listener listener) {
         this.journal = journal;
@@ -363,6 +365,60 @@ public final class BrokerJournal implements JournalListener {
             names[slot] = known;
         }
         return known.encoded;
+    }
+
+    // ---- index blocks
+
+    /**
+     * Appends and retains an index block. Call {@link #releasePaged} when it is no longer needed.
+     *
+     * @param reserved whether it may use the space that a full journal has in reserve
+     * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
+     */
+    public long appendIndexBlock(ByteBuffer record, boolean reserved) {
+        int length = record.remaining();
+        long position = reserved ? client.claimReserved(length) : client.claim(length);
+        if (position == JournalClient.NO_CAPACITY) {
+            return NONE;
+        }
+        client.payload().put(record);
+        endClaim(JournalRecordType.INDEX_BLOCK, true);
+        journal.retain(position, length, 1);
+        checkEnd(position);
+        return position;
+    }
+
+    /** See {@link Journal#keepForCheckpoints}. */
+    public void keepForCheckpoints(long position) {
+        journal.keepForCheckpoints(position);
+    }
+
+    /** Runs {@code task} once when this loop's queues have released index blocks with this many entries. */
+    public void watchIndexChanges(long entries, Runnable task) {
+        indexChangesLeft = entries;
+        indexChanged = task;
+    }
+
+    /** Counts the entries of a released block, which recovery may have to load until the next checkpoint. */
+    public void onIndexChanged(long entries) {
+        indexChangesLeft -= entries;
+        if (indexChangesLeft <= 0) {
+            requestCheckpoint();
+        }
+    }
+
+    public void requestCheckpoint() {
+        indexChangesLeft = Long.MAX_VALUE;
+        indexChanged.run();
+    }
+
+    public int segmentBytes() {
+        return journal.options().segmentBytes();
+    }
+
+    /** Returns false if the position's segment has been deleted. */
+    public boolean contains(long position) {
+        return journal.contains(position);
     }
 
     // ---- durability

@@ -10,7 +10,9 @@ import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.queue.pending.DeadLetterBacklog;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -106,6 +108,7 @@ final class MessageLocator {
     private final boolean defers;
     private final String prefix;
     private final long[] endSequences;
+    private final long endArrivalOrder;
     private final long total;
 
     /** Null unless the messages are selected by ID. */
@@ -123,6 +126,7 @@ final class MessageLocator {
         this.defers = queue.role() == QueueRole.DEFERRAL;
         this.prefix = requireNonNull(queue.messageIdPrefix);
         this.endSequences = queue.ready.nextSequences();
+        this.endArrivalOrder = queue.scheduled.nextArrivalOrder();
         this.wanted = selection.ids().isEmpty() ? null : keysOf(selection.ids());
         this.total = wanted != null
                 ? wanted.size()
@@ -187,15 +191,30 @@ final class MessageLocator {
         };
     }
 
+    /** Starts to load the index block that a candidate may be in, and returns false if there is none. */
+    boolean load(Candidate each, StoredIndex.ResultListener listener) {
+        int level = (int) (endSequences.length - 1 - each.key.major);
+        if (each.section == READY && queue.ready.isStored(level, each.key.minor)) {
+            queue.ready.paged(level).load(each.key.minor, listener);
+        } else if (each.section == SCHEDULED && scheduledIndex().isStoredFrom(scheduledKey(each.key))) {
+            scheduledIndex().loadFrom(scheduledKey(each.key), listener);
+        } else {
+            return false;
+        }
+        return true;
+    }
+
     /** Does a bounded amount of work, which adds up to {@code max} messages, and possibly none. */
     void addNext(Collection<Candidate> out, int max) {
         long size = size(section);
         boolean ended = size == 0;
         if (!ended && section == READY && wanted == null) {
             ended = addReady(out, max);
+        } else if (!ended && section == SCHEDULED && wanted == null) {
+            ended = addScheduled(out, max);
         } else if (!ended) {
             sorted = sorted == null ? sortSection() : sorted;
-            ended = sorted.addNext(out, takes && section != READY ? Math.clamp(MAX_HEAP_WORK / size, 1, max) : max);
+            ended = sorted.addNext(out, takes && section < READY ? Math.clamp(MAX_HEAP_WORK / size, 1, max) : max);
         }
         if (ended) {
             section++;
@@ -212,9 +231,31 @@ final class MessageLocator {
             last = sequence < endSequences[level] ? keyOf(level, sequence) : new Key(last.major + 1, -1);
             if (last.minor >= 0) {
                 out.add(ready(last));
+                if (queue.ready.isStored(level, sequence)) {
+                    break; // the block tells which of the next numbers are in use
+                }
             }
         }
         return last.major >= endSequences.length;
+    }
+
+    /** Returns whether the section has ended. */
+    private boolean addScheduled(Collection<Candidate> out, int max) {
+        Key from = new Key(last.major, last.minor + 1);
+        List<ScheduledMessage> next = scheduledIndex().listFrom(scheduledKey(from), max);
+        for (ScheduledMessage each : next) {
+            last = keyOf(each);
+            if (each.arrivalOrder < endArrivalOrder) { // a message that is put back gets a new number
+                out.add(scheduled(last));
+            }
+        }
+        if (next.isEmpty() && scheduledIndex().isStoredFrom(scheduledKey(from))) {
+            last = from;
+            out.add(new Candidate(SCHEDULED, from, () -> from.minor < endArrivalOrder ? scheduled(from).locate() : null,
+                    scheduled(from)::take));
+            return false;
+        }
+        return next.isEmpty();
     }
 
     private SortedSection<?> sortSection() {
@@ -233,7 +274,9 @@ final class MessageLocator {
             case READY -> new SortedSection<>(
                     requireNonNull(wanted).stream().filter(key -> key.major < endSequences.length).iterator(),
                     key -> key, this::ready);
-            default -> new SortedSection<>(queue.scheduled.all().iterator(), MessageLocator::keyOf, this::scheduled);
+            default ->
+                new SortedSection<>(requireNonNull(wanted).stream().filter(key -> key.major > LEAVING_KEY).iterator(),
+                        key -> key, this::scheduled);
         };
     }
 
@@ -304,15 +347,26 @@ final class MessageLocator {
     }
 
     private static Key keyOf(ScheduledMessage each) {
-        return new Key(LEAVING_KEY + Math.clamp(each.dueAtMillis(), 1, 1L << 60), each.arrivalOrder);
+        return new Key(LEAVING_KEY + each.dueAtMillis(), each.arrivalOrder);
     }
 
-    private Candidate scheduled(ScheduledMessage each) {
-        return new Candidate(SCHEDULED, keyOf(each), () -> each.removed
-                ? null
-                : new Location(MessageState.SCHEDULED, each.message, PagedIndex.position(each.location),
-                        each.sizeBytes(), false, 0),
-                content -> queue.scheduled.take(each, content, queue.pager.mapper()));
+    private static ScheduledMessage scheduledKey(Key key) {
+        return ScheduledMessage.key(key.major - LEAVING_KEY, key.minor);
+    }
+
+    private ScheduledIndex scheduledIndex() {
+        return requireNonNull(queue.scheduled.index());
+    }
+
+    private Candidate scheduled(Key key) {
+        ScheduledMessage sought = scheduledKey(key);
+        return new Candidate(SCHEDULED, key,
+                () -> scheduledIndex().get(sought) instanceof ScheduledMessage each
+                        ? new Location(MessageState.SCHEDULED, each.message, PagedIndex.position(each.location),
+                                each.sizeBytes(), false, 0)
+                        : null,
+                content -> queue.scheduled.take(requireNonNull(scheduledIndex().get(sought)), content,
+                        queue.pager.mapper()));
     }
 
     /** A snapshot of a section that has no order, which is sorted over several steps. */

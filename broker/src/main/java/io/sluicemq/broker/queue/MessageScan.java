@@ -130,6 +130,10 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         for (boolean paid = firstIsPaid; !batch.isEmpty() && !isSliceFull(); paid = false) {
             Candidate candidate = batch.element();
             Location now = candidate.locate();
+            boolean stillPaid = paid;
+            if (now == null && locator.load(candidate, loaded -> onIndexLoaded(loaded, stillPaid))) {
+                return false;
+            }
             if (now != null && selection.states().contains(now.state())) {
                 Message message = now.message() != null ? now.message() : candidate.read;
                 if (message == null) {
@@ -144,6 +148,14 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
             last = batch.remove();
         }
         return true;
+    }
+
+    private void onIndexLoaded(boolean loaded, boolean paid) {
+        if (loaded) {
+            run(paid);
+        } else {
+            reply(new BrokerError.Unavailable("the index of " + queue + " cannot be read; see the broker's log"));
+        }
     }
 
     private boolean pay(long cost, boolean paid) {

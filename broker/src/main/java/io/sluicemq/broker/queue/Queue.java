@@ -274,6 +274,8 @@ public final class Queue {
         markUsed();
         if (parts.lastValues != null) {
             parts.lastValues.scanRecovered();
+        } else {
+            parts.pager.startStoringIndex();
         }
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.

@@ -38,6 +38,11 @@ public final class QueueGauges {
         return queue.ready.sizeBytes();
     }
 
+    /** Returns whether the queue may exceed a ring or length limit, because its drops wait for an index block. */
+    public boolean dropsAwaitIndex() {
+        return queue.overflow.isLoadingIndex();
+    }
+
     public int unsettled() {
         return queue.unacked.size() - queue.redeliveries.size();
     }

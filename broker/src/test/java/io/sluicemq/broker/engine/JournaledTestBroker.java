@@ -1,5 +1,6 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -219,7 +220,12 @@ final class JournaledTestBroker extends TestBroker {
 
     /** Returns the number of retained message records, counted once per queue. */
     long retainedRecords() {
-        return log().segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum();
+        return log().segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum() - indexBlocks();
+    }
+
+    long indexBlocks() {
+        return IntStream.range(0, loops.size()).mapToLong(i -> engine.context(i).counters.get(Counter.INDEX_BLOCKS))
+                .sum();
     }
 
     /** Returns the message memory in use, including indexes. */

@@ -156,7 +156,7 @@ final class SelectorScanner {
             if (entry != null && accepts.test(consumer, entry)) {
                 return entry;
             }
-            if (entry == null && ready.isPaged(level, sequence)) {
+            if (entry == null && (ready.isPaged(level, sequence) || ready.isStored(level, sequence))) {
                 awaitRead(consumer, level);
                 return null;
             }
@@ -323,6 +323,11 @@ final class SelectorScanner {
             }
             dispatcher.onScanCompleted();
             dispatcher.returnUnusedCredit(all);
+        }
+
+        @Override
+        protected void onIndexUnreadable() {
+            pager.backOff();
         }
 
         /** The awaited messages may have been paged in during the read. */

@@ -53,7 +53,7 @@ public final class EnqueueHandler {
         this.pager = pager;
         this.expiry = expiry;
         this.dispatcher = dispatcher;
-        this.scheduled = new ScheduledDeliveryHandler(queue, this);
+        this.scheduled = new ScheduledDeliveryHandler(queue, pager, this);
         this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();

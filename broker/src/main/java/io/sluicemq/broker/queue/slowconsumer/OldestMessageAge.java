@@ -76,7 +76,7 @@ public final class OldestMessageAge {
     private static boolean isHeadPaged(ReadyMessages ready, int level) {
         return ready.first(level) == null
                 && ready.hasPaged(level)
-                && ready.paged(level).firstMessage() == null;
+                && (ready.paged(level).isHeadStored() || ready.paged(level).firstMessage() == null);
     }
 
     private static long firstMillis(ReadyMessages ready, int level) {
@@ -96,6 +96,18 @@ public final class OldestMessageAge {
     }
 
     private void read(int count) {
+        for (int level = 0; level < ready.levels(); level++) {
+            if (isHeadPaged(ready, level) && !isKnown(level) && ready.paged(level).isHeadStored()) {
+                reading = true;
+                ready.paged(level).load(Long.MIN_VALUE, loaded -> {
+                    reading = false;
+                    if (loaded) {
+                        oldestReadyMillis();
+                    }
+                });
+                return;
+            }
+        }
         HeadReadCallback heads = new HeadReadCallback(count);
         for (int i = 0; i < ready.levels(); i++) {
             int level = (nextLevel + i) % ready.levels();
