@@ -181,6 +181,7 @@ final class Simulation {
     private void end(Loss loss, boolean orderly) {
         crashes++;
         statistics.dropped(checker.counters().get(Counter.DROPPED_BY_POLICY));
+        statistics.crashedWithIndexBlocks(checker.counters().get(Counter.INDEX_BLOCKS));
         nowNanos = broker.loops.nanoTime() + (random.nextInt(4) == 0 ? 50_000_000 : RESTART_NANOS);
         broker = null;
         open.clear();

@@ -93,6 +93,7 @@ public final class CrashCampaign implements Callable<Integer> {
     private final CrashReport findings = new CrashReport();
     private final DurabilityChecker ledger = new DurabilityChecker(findings);
     private final TopologyChangeClient topology = new TopologyChangeClient(findings);
+    private final RotatingBacklog backlog = new RotatingBacklog();
     private List<CrashLoadClient> clients = List.of();
     private long endedAt;
     private boolean endedGracefully;
@@ -124,6 +125,7 @@ public final class CrashCampaign implements Callable<Integer> {
                 new TransactedMover(4, "direct-2", backlogLimit, ledger, findings),
                 new TransactedMover(5, "spread-2", backlogLimit, ledger, findings),
                 new TransactedMover(6, "moved-1", backlogLimit, ledger, findings),
+                backlog,
                 topology);
     }
 
@@ -233,10 +235,14 @@ public final class CrashCampaign implements Callable<Integer> {
                 try (Channel channel = connection.createChannel()) {
                     WorkloadQueues.declare(channel);
                 }
+                RotatingBacklog.fill(connection);
                 return;
             }
             ledger.audit(QueueContentReader.read(connection, findings), endedAt, endedGracefully);
             topology.audit(connection);
+            if (round > rounds) {
+                backlog.rotate(connection, RotatingBacklog.LENGTH);
+            }
         }
         out.printf("restart %d: ready in %,d ms%n", round - 1, broker.startMillis());
     }

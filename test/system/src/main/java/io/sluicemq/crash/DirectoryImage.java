@@ -26,6 +26,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     static final int COMMIT = 3;
     static final int TOPOLOGY = 5;
     static final int CHUNK = 13;
+    static final int INDEX_BLOCK = 15;
     static final int MOVED = 252;
     static final int MARK = 253;
 
