@@ -184,7 +184,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                     discards.element().next();
                 }
                 waiting.forEach(Runnable::run);
-            } else if (unsynced >= MAX_UNSYNCED_REMOVALS) {
+            } else if (recoverable && unsynced >= MAX_UNSYNCED_REMOVALS) { // a deletion must not wait for a full disk
                 unsynced = 0;
                 context.whenDurable(this::next);
             } else {
@@ -202,7 +202,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 release(block);
             } else {
                 context.counters.decrement(Counter.INDEX_BLOCKS);
-                context.journal().releaseWhenDurable(block.position(), block.payloadBytes(), null);
+                queue.journal().releaseRecord(block.position(), block.payloadBytes(), null);
             }
             next();
         }
