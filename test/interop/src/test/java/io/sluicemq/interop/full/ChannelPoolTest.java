@@ -9,12 +9,14 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.config.StorageConfigKeys;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -83,6 +85,19 @@ class ChannelPoolTest {
     void shouldContinueBesideARateLimit() throws Exception {
         start(EmbeddedBroker.start(builder -> builder));
         lab.limit(AddressOptions.match(blocked).maxPublishRate(1));
+        assertOthersContinue();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldContinueBesideAQueueAtItsDiskShare() throws Exception {
+        start(EmbeddedBroker.start(builder -> builder.storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
+                .storage(StorageConfigKeys.STORAGE_MAX_SIZE, 64L << 20)));
+        Channel filling = lab.connect().createChannel();
+        while (lab.counters().parkedMessages() == 0) {
+            filling.basicPublish("", blocked, MessageProperties.PERSISTENT_BASIC, new byte[50_000]);
+            filling.queueDeclarePassive(blocked);
+        }
         assertOthersContinue();
     }
 }
