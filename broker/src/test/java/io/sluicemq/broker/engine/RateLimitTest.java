@@ -21,6 +21,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -196,5 +197,18 @@ class RateLimitTest {
         broker.advanceMillis(1000);
         drain.result();
         assertThat(consumer.deliveries).hasSize(1);
+    }
+
+    @Test
+    void shouldNotBlameAConsumerForTheBacklogOfADispatchRate() {
+        configure(AddressRule.of("q").with(MAX_DISPATCH_RATE, 1L)
+                .withSlowConsumer(SlowConsumerTestBroker.count(SlowConsumerPolicy.DELETE, 5)));
+        TestConsumer consumer = client.consumes("q", 20);
+        send(client, 60, "a");
+        broker.loops.advance(3 * SlowConsumerTestBroker.PERIOD);
+        assertThat(consumer.tooSlow).isNull();
+
+        broker.loops.advance(4 * SlowConsumerTestBroker.PERIOD);
+        assertThat(consumer.tooSlow).as("with a full prefetch").isNotNull();
     }
 }
