@@ -113,11 +113,11 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
-public boolean isDispatchLimited() {
-return dispatcher.limitingRate() > 0;
-}
+    public boolean isDispatchLimited() {
+        return dispatcher.limitingRate() > 0;
+    }
 
-@Override
+    @Override
     public boolean isPaused() {
         return consumerOperations.isDispatchPaused();
     }

@@ -182,8 +182,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     public abstract boolean isPaused();
 
-/** Returns whether ready messages wait for {@code max-dispatch-rate}. */
-public abstract boolean isDispatchLimited();
+    /** Returns whether ready messages wait for {@code max-dispatch-rate}. */
+    public abstract boolean isDispatchLimited();
 
     /** Returns whether other shards have parts of the queue, in which case only an operator deletes it. */
     public abstract boolean isPartition();

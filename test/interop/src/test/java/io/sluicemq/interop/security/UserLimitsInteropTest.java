@@ -255,7 +255,8 @@ class UserLimitsInteropTest {
                 Connection other = broker.rabbit(SecuredBroker.BOSS)) {
             publishConfirmed(first).waitForConfirmsOrDie(30_000);
             Channel waiting = publishConfirmed(second);
-            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> broker.broker.counters().parkedMessages() == 1);
+            Awaitility.await().atMost(Duration.ofSeconds(30))
+                    .until(() -> broker.broker.counters().parkedMessages() == 1);
             publishConfirmed(other).waitForConfirmsOrDie(30_000);
 
             limit(UserLimit.PUBLISH_BYTE_RATE, Quota.UNLIMITED);
