@@ -30,7 +30,7 @@ public final class ResourceLedger {
 
         final Holder holder;
         long used;
-        /** The latest denied request of this holder, or of one below it that has no usage. */
+        /** The latest denied request of this holder, or of one of many below it. */
         @Nullable
         Request denied;
 
@@ -140,7 +140,11 @@ public final class ResourceLedger {
         for (Holder each = request.holder; each != null; each = each.parent()) {
             if (entries.get(each) instanceof Entry entry) {
                 entry.denied = request;
-                return;
+                // One of many small holders may be missing from the report, and its parent is the cause.
+                if (!(each.parent() instanceof Holder parent) || parent.kind() == Holder.Kind.VIRTUAL_HOST
+                        || entry.used > used(parent) / 2) {
+                    return;
+                }
             }
         }
     }

@@ -20,6 +20,7 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.InboundFlowControl;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
@@ -108,6 +109,14 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             return;
         }
         metadata = connection.publishMetadata(properties);
+        InboundFlowControl inbound = connection.inbound();
+        inbound.addPartialBytes(metadata.header().length);
+        if (inbound.partialBytes() > inbound.maxPartialBytes()) {
+            releaseMetadata();
+            fail(ReplyCode.RESOURCE_ERROR,
+                    "partially received messages exceed the limit of " + inbound.maxPartialBytes() + " bytes");
+            return;
+        }
         expecting = ExpectedFrame.BODY;
         body.begin((int) bodySize);
         if (bodySize == 0) {
@@ -164,6 +173,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     private void complete(byte[] complete, StoredBody stored) {
         PublishMetadata metadata = requireNonNull(this.metadata);
+        releaseMetadata();
         expecting = ExpectedFrame.METHOD;
         if (metadata.error() != null) {
             fail(ReplyCode.PRECONDITION_FAILED, metadata.error());
@@ -345,8 +355,15 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     void release() {
         producer.release();
         body.release();
-        metadata = null;
+        releaseMetadata();
         expecting = ExpectedFrame.METHOD;
+    }
+
+    private void releaseMetadata() {
+        if (metadata != null) {
+            connection.inbound().addPartialBytes(-metadata.header().length);
+            metadata = null;
+        }
     }
 
     /** Resolves the confirm for one publish. */
