@@ -329,7 +329,8 @@ public enum LogEvent {
     // ---- 7: security and audit
 
     LOGIN_REFUSED(7001, Level.WARN,
-            "Authentication failed. The logged reason is not sent to the client. At most one line per second.",
+            "A login failed or was told to try again. The client does not learn what was wrong with its credentials."
+                    + " At most one line per second.",
             "Repeated failures indicate an outdated password or a [brute-force attack](../guides/security.md)."),
     ACCESS_REFUSED(7002, Level.WARN,
             "An operation was denied for lack of permission. At most 20 lines per 10 s per event loop.",

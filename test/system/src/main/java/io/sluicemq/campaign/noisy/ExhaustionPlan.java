@@ -23,7 +23,7 @@ record ExhaustionPlan(long seed, List<Noise> noises) {
         ABANDONED_SUBSCRIPTION
     }
 
-    /** @param connections applies to the kinds that hold connections open */
+    /** @param connections the maximum, for the kinds that hold connections open */
     record Noise(Kind kind, Protocol protocol, Transport transport, int connections) {
 
         @Override

@@ -29,6 +29,8 @@ final class ExhaustionWorkload {
     /** How long all kinds overlap. A bystander that they block must reach its limit of one second. */
     private static final Duration HOLD = Duration.ofMillis(1200);
     private static final Duration BLOCKED = Duration.ofMillis(500);
+    /** The broker may admit a flood of connections slowly, once they have used their share. */
+    private static final Duration CONNECTING = Duration.ofSeconds(4);
     private static final String ABANDONED = "abandoned";
     private static final int STORM_CLIENTS = 16;
     private static final int PRODUCERS = 8;
@@ -176,7 +178,8 @@ final class ExhaustionWorkload {
 
     private void repeat(int times, ClientTask operation) throws Exception {
         operation.run();
-        for (int i = 1; i < times; i++) {
+        long deadline = System.nanoTime() + CONNECTING.toNanos();
+        for (int i = 1; i < times && deadline - System.nanoTime() > 0; i++) {
             succeeds(operation);
             clients.recordProgress();
         }
