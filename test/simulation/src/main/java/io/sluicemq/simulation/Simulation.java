@@ -289,6 +289,7 @@ final class Simulation {
             case 2 -> disk.failWrite(1 + random.nextInt(5));
             case 3, 4 -> {
                 disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
+                ledger.diskWasLimited = true;
                 afterAWhile(() -> disk.setCapacityBytes(Long.MAX_VALUE));
             }
             case 5 -> quiesce();
