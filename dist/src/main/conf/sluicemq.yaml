@@ -16,12 +16,14 @@ storage:
   #sync: always
   # With `sync: interval`, the maximum time between syncs, and so the writes at risk on power failure.
   #sync-interval: 200ms
-  # Minimum free disk space. Below it producers are blocked; consumers are never blocked.
+  # Minimum free disk space. Below it producers are blocked; consumers are never blocked. The default is at
+  # most a sixteenth of the file system.
   #disk-free-limit: 64MiB
   # Maximum usage of the data directory's file system, by any program. It raises `disk-free-limit` to the
   # remaining share of the size that the file system has at startup.
   #max-disk-usage: 100%
-  # Size of a journal segment file. Disk space is reclaimed one segment at a time.
+  # Size of a journal segment file. Disk space is reclaimed one segment at a time, so the default is at most
+  # 1/128 of the file system or of `max-size`, but at least 1MiB.
   #segment-size: 64MiB
   # Maximum total size of the journal segments. At the limit producers are blocked, as on a full disk. Must
   # fit four segments. A message that does not fit beside three segments is rejected.

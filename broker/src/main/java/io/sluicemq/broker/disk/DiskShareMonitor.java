@@ -73,7 +73,18 @@ public final class DiskShareMonitor {
         return usage.get();
     }
 
-    public void sampleNow() {
+    /** Other programs change the capacity of a large disk all the time, which is urgent only if it is much. */
+    public void onSpaceChanged() {
+        ResourceUsage last = usage();
+        if (last.capacity() - journal.space().capacityBytes()
+                > (last.capacity() - last.used()) / STEPS_PER_FREE_SPACE) {
+            sampleNow();
+        } else {
+            sampleLater();
+        }
+    }
+
+    private void sampleNow() {
         if (sampling) {
             dueMeanwhile = true;
             return;

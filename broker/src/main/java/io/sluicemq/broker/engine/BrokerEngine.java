@@ -342,7 +342,7 @@ public final class BrokerEngine implements BridgeBroker {
                     return;
                 }
                 context.reserve.update();
-                diskShares.sampleNow();
+                diskShares.onSpaceChanged();
                 if (journal.isShortOfSpace()) {
                     checkpoints.segmentEmptied();
                 }

@@ -215,7 +215,7 @@ class DiskShareTest {
         start(SETUP.withMemory(2 << 20));
         Transaction transaction = greedy.loop.call(greedy.client::beginTransaction);
 
-        for (int i = 0; i < MESSAGES_PER_DISK; i++) {
+        for (int i = 0; i < MESSAGES_PER_DISK && greedy.lowCalls == 0; i++) {
             greedy.does(() -> transaction.publish(persistent("", "q", BODY)));
         }
 

@@ -539,7 +539,8 @@ final class BrokerModel {
                 continue;
             }
             InvariantViolationError.unless(seen.add(id), "%s is duplicated", copy);
-            if ((limits.isOn() || diskWasLimited) && queue.sendsDeadLetters() && (copy.delivered || copy.mayBeExpired(latest()))) {
+            if ((limits.isOn() || diskWasLimited) && queue.sendsDeadLetters()
+                    && (copy.delivered || copy.mayBeExpired(latest()))) {
                 // Messages whose dead-lettering was blocked recover first, in the order in which they left.
                 continue;
             }
