@@ -73,10 +73,10 @@ public final class DiskShareMonitor {
         return usage.get();
     }
 
-    /** Other programs change the capacity of a large disk all the time, which is urgent only if it is much. */
+    /** Other programs change the capacity of a large disk all the time, so only a large change is urgent. */
     public void onSpaceChanged() {
         ResourceUsage last = usage();
-        if (last.capacity() - journal.space().capacityBytes()
+        if (Math.abs(last.capacity() - journal.space().capacityBytes())
                 > (last.capacity() - last.used()) / STEPS_PER_FREE_SPACE) {
             sampleNow();
         } else {
