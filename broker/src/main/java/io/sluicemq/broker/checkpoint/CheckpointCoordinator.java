@@ -121,7 +121,7 @@ public final class CheckpointCoordinator {
         watchIndexChanges();
     }
 
-    /** Draining a backlog barely grows the journal, but adds to the work of recovery. */
+    /** Draining and a large fan-out barely grow the journal, but add to the memory that recovery needs. */
     private void watchIndexChanges() {
         long fitting = contexts[0].memory.budget().budgetBytes() / MEMORY_BYTES_PER_CHANGED_ENTRY / contexts.length;
         // The large checkpoints of many queues must not be written continuously.

@@ -393,13 +393,13 @@ public final class BrokerJournal implements JournalListener {
         journal.keepForCheckpoints(position);
     }
 
-    /** Runs {@code task} once when this loop's queues have released index blocks with this many entries. */
+    /** Runs {@code task} once when this loop's queues have written or released index blocks with this many entries. */
     public void watchIndexChanges(long entries, Runnable task) {
         indexChangesLeft = entries;
         indexChanged = task;
     }
 
-    /** Counts the entries of a released block, which recovery may have to load until the next checkpoint. */
+    /** Counts the entries of a written or released block, which recovery may have to hold in memory. */
     public void onIndexChanged(long entries) {
         indexChangesLeft -= entries;
         if (indexChangesLeft <= 0) {

@@ -35,7 +35,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     private static final Logger LOG = LoggerFactory.getLogger(JournalIndexBlockStore.class);
 
     private static final int MIN_LEAF_ENTRIES = 4;
-    /** A queue keeps about four leaves in memory, which are then a quarter of its share. */
+    /** Each priority keeps about four leaves in memory, which together are then a quarter of the queue's share. */
     private static final int SHARE_BYTES_PER_LEAF_ENTRY = 256;
     /** Compaction rewrites a leaf for each segment that its messages are in, so small segments have small leaves. */
     private static final int SEGMENT_BYTES_PER_LEAF_ENTRY = 8192;
@@ -63,7 +63,8 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public int leafEntries() {
-        long entries = Math.min(context.memory.maxResidentBytes() / SHARE_BYTES_PER_LEAF_ENTRY,
+        long shareBytes = context.memory.maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
+long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
                 context.journal().segmentBytes() / SEGMENT_BYTES_PER_LEAF_ENTRY);
         return Integer.highestOneBit(Math.clamp(entries, MIN_LEAF_ENTRIES, BlockContents.MAX_ENTRIES));
     }
@@ -86,7 +87,9 @@ final class JournalIndexBlockStore implements IndexBlockStore {
         }
         context.counters.increment(Counter.INDEX_BLOCKS);
         context.counters.increment(Counter.INDEX_BLOCK_WRITES);
-        return contents.summarize(position, bytes, firstSequence, lastSequence);
+        IndexBlock block = contents.summarize(position, bytes, firstSequence, lastSequence);
+countChange(block);
+return block;
     }
 
     @Override
@@ -138,7 +141,11 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     public void release(IndexBlock block) {
         context.counters.decrement(Counter.INDEX_BLOCKS);
         context.journal().releasePaged(block.position(), block.payloadBytes());
-        if (!block.isDirectory()) {
+        countChange(block);
+}
+
+private void countChange(IndexBlock block) {
+if (!block.isDirectory()) {
             context.journal().onIndexChanged(block.durable().entries());
         }
     }

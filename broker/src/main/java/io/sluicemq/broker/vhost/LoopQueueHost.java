@@ -113,7 +113,7 @@ public final class LoopQueueHost implements QueueHost {
         if (queue.persistence().hasJournaledDeadLetters()) {
             queue.persistence().recordDeadLetters(context.journal()::append);
             context.journal().append(queue.persistence().tombstone());
-        } else if (((QueueJournalAdapter) queue.journal()).tryDeleteFromFullJournal()) {
+        } else if (queue.journal().tryDeleteFromFullJournal()) {
             context.queuesById.remove(queue.id());
         } else {
             deleteFromJournal(queue);

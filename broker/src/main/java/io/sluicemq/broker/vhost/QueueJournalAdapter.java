@@ -75,8 +75,8 @@ final class QueueJournalAdapter implements QueueJournal {
         }
     }
 
-    /** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
-    boolean tryDeleteFromFullJournal() {
+    @Override
+public boolean tryDeleteFromFullJournal() {
         deletedFromFullJournal = queue.isJournaled() && queue.account().usedMessages() > 0
                 && context.journal().tryAppendDeletion(queue.id());
         return deletedFromFullJournal;
@@ -100,7 +100,11 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void afterDiscards(Runnable task) {
-        indexBlocks().afterDiscards(task);
+        if (indexBlocks == null || !queue.isJournaled()) {
+task.run();
+} else {
+indexBlocks.afterDiscards(task);
+}
     }
 
     @Override

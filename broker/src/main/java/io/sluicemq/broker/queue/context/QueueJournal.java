@@ -33,10 +33,13 @@ public interface QueueJournal {
     /** Removes all messages in blocks that have been taken out of an index. */
     void discard(List<IndexBlock> blocks, boolean queueDeleted);
 
-    /** Runs {@code task} when the messages of all discarded blocks have been removed. */
+    /** Runs {@code task} when the removal of all durable messages in discarded blocks has been recorded. */
     void afterDiscards(Runnable task);
 
     IndexBlockStore indexBlocks();
+
+/** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
+boolean tryDeleteFromFullJournal();
 
     /** Calls {@code removeOne} until it returns false, over several loop iterations if there are many messages. */
     void discardInSlices(BooleanSupplier removeOne);
