@@ -44,15 +44,15 @@ public final class QueueGauges {
     }
 
     /** Returns the number of priority levels that have paged messages. */
-public int pagedLevels() {
-int count = 0;
-for (int level = 0; level < queue.ready.levels(); level++) {
-count += queue.ready.hasPaged(level) ? 1 : 0;
-}
-return count;
-}
+    public int pagedLevels() {
+        int count = 0;
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            count += queue.ready.hasPaged(level) ? 1 : 0;
+        }
+        return count;
+    }
 
-public int unsettled() {
+    public int unsettled() {
         return queue.unacked.size() - queue.redeliveries.size();
     }
 

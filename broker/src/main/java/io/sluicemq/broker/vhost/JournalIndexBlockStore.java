@@ -64,7 +64,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     @Override
     public int leafEntries() {
         long shareBytes = context.memory.maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
-long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
+        long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
                 context.journal().segmentBytes() / SEGMENT_BYTES_PER_LEAF_ENTRY);
         return Integer.highestOneBit(Math.clamp(entries, MIN_LEAF_ENTRIES, BlockContents.MAX_ENTRIES));
     }
@@ -88,8 +88,8 @@ long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
         context.counters.increment(Counter.INDEX_BLOCKS);
         context.counters.increment(Counter.INDEX_BLOCK_WRITES);
         IndexBlock block = contents.summarize(position, bytes, firstSequence, lastSequence);
-countChange(block);
-return block;
+        countChange(block);
+        return block;
     }
 
     @Override
@@ -142,10 +142,10 @@ return block;
         context.counters.decrement(Counter.INDEX_BLOCKS);
         context.journal().releasePaged(block.position(), block.payloadBytes());
         countChange(block);
-}
+    }
 
-private void countChange(IndexBlock block) {
-if (!block.isDirectory()) {
+    private void countChange(IndexBlock block) {
+        if (!block.isDirectory()) {
             context.journal().onIndexChanged(block.durable().entries());
         }
     }

@@ -76,7 +76,7 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-public boolean tryDeleteFromFullJournal() {
+    public boolean tryDeleteFromFullJournal() {
         deletedFromFullJournal = queue.isJournaled() && queue.account().usedMessages() > 0
                 && context.journal().tryAppendDeletion(queue.id());
         return deletedFromFullJournal;
@@ -101,10 +101,10 @@ public boolean tryDeleteFromFullJournal() {
     @Override
     public void afterDiscards(Runnable task) {
         if (indexBlocks == null || !queue.isJournaled()) {
-task.run();
-} else {
-indexBlocks.afterDiscards(task);
-}
+            task.run();
+        } else {
+            indexBlocks.afterDiscards(task);
+        }
     }
 
     @Override

@@ -695,8 +695,8 @@ class TransientPagingIT {
         long first = broker.log().segmentUsage().getFirst().start();
         broker.disk.failReads(true);
         broker.advanceMillis(1200);
-// The messages in index blocks expire when those can be read again.
-assertThat(producer.depth("stays") + producer.depth("dead")).isLessThan(50);
+        // The messages in index blocks expire when those can be read again.
+        assertThat(producer.depth("stays") + producer.depth("dead")).isLessThan(50);
         assertThat(producer.depth("dead")).isLessThan(50);
         broker.disk.failReads(false);
         producer.<Long>asks(reply -> producer.client.topology().purgeQueue("goes", reply)).result();

@@ -41,7 +41,7 @@ final class BacklogVerifier {
     private static final int PREFETCH = 500;
     private static final int ACK_EVERY = 50;
     /** Channels subscribe in parallel. Otherwise one round trip per queue would determine the time of a drain. */
-    private static final int MAX_CONSUMERS_PER_CHANNEL = 1_000;
+    private static final int MAX_CONSUMERS_PER_CHANNEL = 10_000;
     /** Declarations on several channels share the broker's disk syncs. */
     private static final int DECLARING_CHANNELS = 64;
     private static final long REPORT_INTERVAL_SECONDS = 5;

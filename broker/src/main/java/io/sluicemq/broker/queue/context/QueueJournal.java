@@ -38,8 +38,8 @@ public interface QueueJournal {
 
     IndexBlockStore indexBlocks();
 
-/** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
-boolean tryDeleteFromFullJournal();
+    /** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
+    boolean tryDeleteFromFullJournal();
 
     /** Calls {@code removeOne} until it returns false, over several loop iterations if there are many messages. */
     void discardInSlices(BooleanSupplier removeOne);

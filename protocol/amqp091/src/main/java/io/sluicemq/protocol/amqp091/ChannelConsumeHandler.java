@@ -181,7 +181,7 @@ final class ChannelConsumeHandler {
             FrameEncoder.basicConsumeOk(
                     connection.out(), channel.number(), consumer.tag().value());
         }
-        limiter.dispatch();
+        limiter.onSubscribed(consumer);
     }
 
     /** Delivers the queue's messages, then ends the browser with an unsolicited basic.cancel-ok (Qpid extension). */
