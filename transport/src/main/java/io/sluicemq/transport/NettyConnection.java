@@ -544,6 +544,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (!output.isWithinIterationLimit()) {
             scheduleFlush();
         }
+        account.onHandshakeStep();
         int heldBytes = bytes.capacity() + PENDING_WRITE_BYTES;
         transferring = true;
         ChannelFuture write = requireNonNull(context).writeAndFlush(bytes, channel.voidPromise().unvoid());
@@ -552,7 +553,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             account.addOutput(heldBytes);
             write.addListener(_ -> onSent(heldBytes));
         }
-        account.onHandshakeStep();
         checkOutputLimit();
     }
 

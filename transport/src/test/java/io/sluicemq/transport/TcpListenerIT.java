@@ -293,6 +293,7 @@ class TcpListenerIT {
     }
 
     @Test
+    @Tag("extended")
     void shouldReadTheSocketBeforeATimeoutThatWasDueEarlier() throws Exception {
         var opened = new CompletableFuture<TransportConnection>();
         listen(OPTIONS, new StubProtocol("ECHO", wire -> {

@@ -27,7 +27,7 @@ class DirectMemoryExhaustionTest {
     @Tag("full")
     @Exhausts(resource = Resource.DIRECT_MEMORY, by = MANY_SMALL_HOLDERS)
     void shouldKeepManyStalledSubscribersWithinTheLimit() throws Exception {
-        assertStalledSubscribersFit(32, 160, 10_000);
+        assertStalledSubscribersFit(32, 130, 10_000);
     }
 
     /** The output of one connection has a limit of its own, so it takes a few to reach the shared one. */
