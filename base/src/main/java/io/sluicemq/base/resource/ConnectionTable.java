@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A connection is idle if the broker has waited for its client for the grace period, during which no client of its address
  * has logged in. A reconnect storm therefore only waits. An address whose connections keep being evicted gets a short grace
- * period, so that its flood drains quickly. Thread-safe; callbacks run outside the lock.
+ * period, so that its flood drains quickly. So does a connection that a later one has overtaken by logging in, because
+ * neither the network nor the broker is then slow. Thread-safe; callbacks run outside the lock.
  */
 public final class ConnectionTable {
 
@@ -28,6 +29,7 @@ public final class ConnectionTable {
     public static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private static final long SHORT_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+    private static final long OVERTAKEN_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
     /** The evictions after which an address is considered to flood the broker, and the size of a batch from then on. */
     private static final int FLOOD_EVICTIONS = 16;
@@ -38,13 +40,16 @@ public final class ConnectionTable {
         /** The connections that wait for their clients, longest first. */
         final Set<Entry> waiting = new LinkedHashSet<>();
         long used;
-        /** Each login cancels one. */
+        /** Includes the connections that closed after the grace period. Each login cancels one. */
         int evictions;
         long lastLoginNanos;
+        /** When the newest connection that has logged in was admitted. */
+        long overtakerNanos;
 
         Source(Share share, long now) {
             this.share = share;
             this.lastLoginNanos = now;
+            this.overtakerNanos = now;
         }
 
         boolean isFlooding() {
@@ -135,6 +140,7 @@ public final class ConnectionTable {
     /** One connection. It cannot be evicted until {@link #awaitClient}, and calls after {@link #remove} have no effect. */
     public final class Entry {
 
+        private final long admittedNanos = clock.getAsLong();
         private Source source;
         private long amount;
         private long waitingSinceNanos;
@@ -155,9 +161,12 @@ public final class ConnectionTable {
         }
 
         private boolean isIdle(long now) {
-            return source.isFlooding()
-                    ? now - waitingSinceNanos >= Math.min(graceNanos, SHORT_GRACE_NANOS)
-                    : now - waitingSinceNanos >= graceNanos && now - source.lastLoginNanos >= graceNanos;
+            long waited = now - waitingSinceNanos;
+            if (source.isFlooding()) {
+                return waited >= SHORT_GRACE_NANOS;
+            }
+            long grace = source.overtakerNanos - waitingSinceNanos > 0 ? OVERTAKEN_GRACE_NANOS : graceNanos;
+            return waited >= grace && now - source.lastLoginNanos >= grace;
         }
 
         /**
@@ -223,7 +232,9 @@ public final class ConnectionTable {
                 if (loggedIn) {
                     source.lastLoginNanos = clock.getAsLong();
                     source.evictions = Math.max(0, source.evictions - 1);
-                } else if (isEvicted()) {
+                    source.overtakerNanos += Math.max(0, admittedNanos - source.overtakerNanos);
+                } else if (isEvicted()
+                        || (source.waiting.contains(this) && clock.getAsLong() - waitingSinceNanos >= graceNanos)) {
                     source.evictions = Math.min(2 * FLOOD_EVICTIONS, source.evictions + 1);
                 }
                 awaitBroker();

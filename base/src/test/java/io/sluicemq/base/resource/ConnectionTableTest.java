@@ -58,6 +58,23 @@ class ConnectionTableTest {
     }
 
     @Test
+    void shouldEvictAConnectionSoonerIfALaterOneHasLoggedIn() {
+        var overtaken = admit("large");
+        now++;
+        admit("large").remove(true);
+        for (int i = 0; i < 3; i++) {
+            admit("large");
+        }
+        now += GRACE.toNanos() / 4;
+        assertThat(admit("large")).isNull();
+        overtaken.remove(false);
+        admit("large");
+
+        assertThat(admit("large")).isNull();
+        assertThat(evicted).containsExactly(overtaken);
+    }
+
+    @Test
     void shouldCancelTheEvictionOfAConnectionThatContinues() {
         var entries = fill();
         now += GRACE.toNanos();

@@ -69,7 +69,7 @@ import org.slf4j.LoggerFactory;
 public final class HttpServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
-    private static final int BACKLOG = 128;
+    private static final int BACKLOG = 1024;
     private static final long START_TIMEOUT_MILLIS = 10_000;
     private static final long MAX_DISCARD_BYTES = 64L << 20;
     private static final int MAX_HEADER_BYTES = 16 << 10;
@@ -435,10 +435,13 @@ public final class HttpServer implements AutoCloseable {
             if (request.getLength() > options.maxRequestBytes()) {
                 throw tooLarge();
             }
+            boolean admitted = hasPermit;
             releasePermit(); // a slow upload must not block other requests
             byte[] bytes = readFully();
             resetTimeout(request, true);
-            acquirePermit();
+            if (admitted) {
+                acquirePermit();
+            }
             return bytes;
         }
 
