@@ -2,8 +2,8 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.resource.LoopTimeScheduler;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.LoopTimeScheduler;
+import io.sluicemq.base.LoopTimeScheduler;
 import org.jspecify.annotations.Nullable;
 
 /** Charges a connection's work to its user's share of the event loop, and pauses the connection while others have a turn. */

@@ -1,8 +1,8 @@
-package io.sluicemq.base.resource;
+package io.sluicemq.base;
 
-import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -232,7 +232,7 @@ public final class LoopTimeScheduler {
             account.scheduleRenewal();
         }
 
-        /** Records a wait, which may also be one for the {@link io.sluicemq.base.WorkScheduler}. */
+        /** Records a wait, which may also be one for the {@link WorkScheduler}. */
         public void countYield() {
             yields++;
             account.periodYields++;
