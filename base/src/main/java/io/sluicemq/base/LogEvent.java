@@ -175,6 +175,10 @@ public enum LogEvent {
             "A queue holds dead letters because their target is missing or full. At most one line per 10 s per event loop.",
             "Declare, bind or drain the target. See [dead letters](../guides/dead-letters.md)."),
 
+    BOUND_REACHED(4190, Level.WARN,
+            "The broker evicted or discarded an item at an internal bound. At most one line per minute and bound.",
+            "See [bounds that evict](../internals/limits.md#bounds-that-evict) for the effect and the setting."),
+
     // ---- 5: store
 
     JOURNAL_RECOVERED(5001, Level.INFO, "Journal recovery finished. Shows the recovered state and the duration.",

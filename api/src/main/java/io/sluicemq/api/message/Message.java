@@ -236,8 +236,13 @@ public sealed class Message {
 
     /** Sets the group. A long name is replaced by its hash, because it stays in memory while the message is paged. */
     public Message group(@Nullable String name) {
-        group = name == null || name.length() <= MAX_GROUP_LENGTH ? name : Integer.toHexString(name.hashCode());
+        group = name == null ? null : groupKey(name);
         return this;
+    }
+
+    /** Returns the form in which {@link #group(String)} stores a name. */
+    public static String groupKey(String name) {
+        return name.length() <= MAX_GROUP_LENGTH ? name : Long.toHexString(DuplicateId.of(name).low());
     }
 
     /** Returns the message group, or null. All messages of a group go to one consumer, in order. */

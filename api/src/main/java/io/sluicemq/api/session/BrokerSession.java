@@ -138,6 +138,9 @@ public interface BrokerSession extends ConnectionIdentity {
         /** Discards all work. The caller again owns the deliveries passed to {@link #settle}. */
         void rollback();
 
+        /** Announces an acknowledgement that the protocol passes to {@link #settle} only when it commits. */
+        default void expectSettlement(Delivery delivery) {}
+
         /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
         void commit(Callback<@Nullable Void> callback);
     }

@@ -21,6 +21,8 @@ public enum Resource {
 
     CONNECTION_MEMORY(Unit.BYTES, "connection memory", "new connections, channels, links and consumers are refused"),
 
+    SEARCH_INDEX_MEMORY(Unit.BYTES, "memory for search indexes", "searches read the messages that are not indexed"),
+
     DUPLICATE_IDS(Unit.BYTES, "memory for duplicate IDs", "the oldest IDs are evicted"),
 
     PRODUCER_SEQUENCES(Unit.BYTES, "memory for producer sequence numbers", "the oldest numbers are evicted"),

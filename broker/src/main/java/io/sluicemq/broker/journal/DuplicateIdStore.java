@@ -2,7 +2,6 @@ package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.CopyOnWriteMap;
-import io.sluicemq.base.RecentIdCache;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
@@ -29,11 +28,11 @@ public final class DuplicateIdStore {
     /** The default {@code maxAuditDepth} of ActiveMQ. */
     private static final int IDS_PER_PRODUCER = 2_048;
 
-    private record Caches(RecentIdCache<DuplicateId> applicationIds, RecentIdCache<DuplicateId> sequences) {
+    private record Caches(DuplicateIdCache applicationIds, DuplicateIdCache sequences) {
 
         Caches(Share applicationIds, Share sequences) {
-            this(new RecentIdCache<>(DuplicateId::scope, IDS_PER_ADDRESS, applicationIds),
-                    new RecentIdCache<>(DuplicateId::scope, IDS_PER_PRODUCER, sequences));
+            this(new DuplicateIdCache(IDS_PER_ADDRESS, applicationIds),
+                    new DuplicateIdCache(IDS_PER_PRODUCER, sequences));
         }
     }
 
@@ -64,7 +63,7 @@ public final class DuplicateIdStore {
         hosts.putIfAbsent(hash, new Caches(applicationIds, sequences));
     }
 
-    public RecentIdCache<DuplicateId> cacheFor(DuplicateId id) {
+    public DuplicateIdCache cacheFor(DuplicateId id) {
         Caches caches = hosts.get(id.virtualHostHash()) instanceof Caches found ? found : none;
         return id.isSequence() ? caches.sequences : caches.applicationIds;
     }

@@ -29,6 +29,7 @@ public record MessageMemoryLimits(long budgetBytes) {
                 Resource.XA_MEMORY, xaBytes(),
                 Resource.TRANSACTION_MEMORY, unpageableTransactionBytes(),
                 Resource.UNACKNOWLEDGED_MEMORY, unackedEntryBytes(),
+                Resource.SEARCH_INDEX_MEMORY, searchIndexBytes(),
                 Resource.DUPLICATE_IDS, duplicateIdCacheBytes(),
                 Resource.PRODUCER_SEQUENCES, duplicateIdCacheBytes());
     }
@@ -140,5 +141,10 @@ public record MessageMemoryLimits(long budgetBytes) {
     /** The size of each of the two caches of duplicate IDs. */
     public long duplicateIdCacheBytes() {
         return Math.min(MAX_DUPLICATE_ID_CACHE_BYTES, budgetBytes / 16);
+    }
+
+    /** The search indexes of all queues, which are a part of the heap's reserve. */
+    long searchIndexBytes() {
+        return budgetBytes / 16;
     }
 }

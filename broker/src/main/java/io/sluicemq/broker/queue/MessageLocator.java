@@ -8,6 +8,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledIndex;
@@ -104,6 +105,7 @@ final class MessageLocator {
 
     private final QueueCoordinator queue;
     private final Set<MessageState> states;
+    private final List<SearchKey> searchKeys;
     private final boolean takes;
     private final boolean defers;
     private final String prefix;
@@ -119,7 +121,9 @@ final class MessageLocator {
     private boolean stale;
     private @Nullable SortedSection<?> sorted;
 
-    MessageLocator(QueueCoordinator queue, MessageSelection selection, String after, boolean takes) {
+    MessageLocator(QueueCoordinator queue, MessageSelection selection, List<SearchKey> searchKeys, String after,
+            boolean takes) {
+        this.searchKeys = searchKeys;
         this.queue = queue;
         this.states = selection.states();
         this.takes = takes;
@@ -161,6 +165,14 @@ final class MessageLocator {
 
     String cursorOf(Candidate each) {
         return each.section + "." + idOf(each);
+    }
+
+    /** Adds a message that has just been located to the search index. */
+    void onExamined(Candidate each, Message content) {
+        if (each.section == READY) {
+            queue.search.onExamined(searchKeys, content, (int) (endSequences.length - 1 - each.key.major),
+                    each.key.minor);
+        }
     }
 
     boolean isStale() {
@@ -227,7 +239,7 @@ final class MessageLocator {
     private boolean addReady(Collection<Candidate> out, int max) {
         for (int i = 0; i < max && last.major < endSequences.length; i++) {
             int level = (int) (endSequences.length - 1 - last.major);
-            long sequence = queue.ready.firstFrom(level, last.minor + 1);
+            long sequence = queue.ready.firstFrom(level, queue.search.nextCandidate(searchKeys, level, last.minor + 1));
             last = sequence < endSequences[level] ? keyOf(level, sequence) : new Key(last.major + 1, -1);
             if (last.minor >= 0) {
                 out.add(ready(last));

@@ -10,6 +10,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.MessageLocator.Candidate;
 import io.sluicemq.broker.queue.MessageLocator.Location;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -90,7 +91,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         this.filter = filter;
         this.taker = taker;
         this.after = after;
-        this.locator = new MessageLocator(queue, selection, after, taker != null);
+        this.locator = new MessageLocator(queue, selection, SearchKey.of(filter), after, taker != null);
     }
 
     /** Finds up to {@code max} further messages. The receiver runs on the queue's loop, in a later task. */
@@ -168,7 +169,8 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
 
     private void examine(Candidate candidate, Location now, Message message) {
         examined++;
-        if (!selection.condition().test(message) || (filter != null && !filter.matches(message))
+        locator.onExamined(candidate, message);
+        if (!selection.condition().test(message) || (filter != null && !filter.matches(queue.propertiesOf(message)))
                 || (message.chunks() instanceof ChunkedBody body && !body.retain())) {
             return;
         }

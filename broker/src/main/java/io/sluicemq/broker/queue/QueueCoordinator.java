@@ -203,6 +203,12 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
+    public void onUncommitted(QueueConsumer consumer, int deliveries) {
+        consumer.uncommitted = deliveries;
+        dispatcher.checkUnacknowledgedLimit();
+    }
+
+    @Override
     public void onReady(int level, long sequence) {
         if (lastValues != null) {
             lastValues.scan(level, sequence, sequence + 1);

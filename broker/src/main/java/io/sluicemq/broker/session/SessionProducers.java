@@ -392,7 +392,7 @@ public final class SessionProducers
             message.makeDurable();
         }
         if (route.size() > 0 && message.duplicateId() != null) {
-            publisher.duplicates.scope(message, route);
+            publisher.duplicates.scope(message, route, session.user());
         }
         if (route.size() == 0 && message.durable() && countsUnrouted) {
             context.metrics.onUnrouted(host.name(), message);

@@ -83,6 +83,7 @@ public final class LocalTransaction implements Transaction {
     final Owner session;
     final LoopContext here;
     private final TransactionIdleTimer idleTimer;
+    private final UncommittedDeliveries acknowledged;
     private TransactionBuffer uncommitted;
 
     /** The latest publish if its route is not known yet, which a commit or rollback must follow. */
@@ -99,6 +100,7 @@ public final class LocalTransaction implements Transaction {
     public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
         this.here = here;
         this.session = session;
+        this.acknowledged = new UncommittedDeliveries(here.loop);
         this.uncommitted = new TransactionBuffer(session, here);
         this.idleTimer = new TransactionIdleTimer(session, here.loop, () -> {
             long millis = session.transactionTimeoutMillis();
@@ -189,6 +191,12 @@ public final class LocalTransaction implements Transaction {
     public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
         markActive();
         settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
+        deliveries.forEach(acknowledged::add);
+    }
+
+    @Override
+    public void expectSettlement(Delivery delivery) {
+        acknowledged.add(delivery);
     }
 
     TransactionBuffer uncommitted() {
@@ -197,6 +205,7 @@ public final class LocalTransaction implements Transaction {
 
     private TransactionBuffer reset() {
         idleTimer.stop();
+        acknowledged.clear();
         TransactionBuffer ended = uncommitted;
         uncommitted = new TransactionBuffer(session, here);
         settlements = new ArrayList<>();

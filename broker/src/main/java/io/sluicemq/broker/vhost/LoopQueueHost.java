@@ -44,7 +44,8 @@ public final class LoopQueueHost implements QueueHost {
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching,
                 host.share(Resource.TOPOLOGY_MEMORY),
-                host.share(Resource.UNACKNOWLEDGED_MEMORY), context.metrics.events, host.topicConsumers,
+                host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
+                context.metrics.events, host.topicConsumers,
                 () -> host.placement().isFrozen() && !host.isDeleted());
         this.deadLetters =
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);

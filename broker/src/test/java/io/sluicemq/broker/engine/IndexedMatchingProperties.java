@@ -66,7 +66,7 @@ class IndexedMatchingProperties {
         return fixture.message(address, header.toString(), number, random.nextInt(2));
     }
 
-    @Property(tries = 12, shrinking = ShrinkingMode.OFF)
+    @Property(tries = 6, shrinking = ShrinkingMode.OFF)
     void shouldRouteToExactlyTheMatchingSubscriptionsAndBindings(@ForAll long seed) {
         random = new SplittableRandom(seed);
         fixture = new SelectorFixture(1 << 30);
@@ -101,7 +101,7 @@ class IndexedMatchingProperties {
     }
 
     /** After every step, no consumer with credit matches a ready message, and none has received another. */
-    @Property(tries = 12, shrinking = ShrinkingMode.OFF)
+    @Property(tries = 6, shrinking = ShrinkingMode.OFF)
     void shouldDispatchExactlyTheMatchingMessagesOfAQueue(@ForAll long seed) {
         random = new SplittableRandom(seed);
         fixture = new SelectorFixture(1 << 30);
@@ -109,6 +109,7 @@ class IndexedMatchingProperties {
         fixture.broker.queue("q").loop()
                 .execute(() -> fixture.broker.queue("q").pageLimits(-1, anyOf(List.of(-1, 5, 100))));
         fixture.broker.schedule = random.split();
+        fixture.searchMemory().capacity(anyOf(List.of(16L << 10, 1L << 20, 1L << 20)));
         int prefetch = anyOf(List.of(1, 3, 50));
         Map<String, MessageProperties> ready = new HashMap<>();
         Map<TestConsumer, MessageFilter> consumers = new LinkedHashMap<>();

@@ -2,10 +2,12 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -73,5 +75,44 @@ class SelectorCostTest {
 
         assertThat(fixture.evaluations).isLessThanOrEqualTo(300);
         IntStream.range(0, 100).forEach(i -> assertThat(consumers.get(i * 7).texts()).containsExactly("" + i));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"JMSCorrelationID, false", "JMSMessageID, false", "JMSCorrelationID, true", "requestId, true"})
+    void shouldFindAReplyWithoutReadingTheBacklog(String identifier, boolean restart) {
+        IntFunction<String> header = i -> identifier + "='ID:" + i + "'";
+        fixture.client.declaresDurable("q", Map.of());
+        fixture.publish("q", 0, 20_000, header);
+        if (restart) {
+            fixture.restart();
+            fixture.cancel(fixture.consume(header.apply(-1), 0)); // builds the index
+        }
+        fixture.resetCounts();
+        long pagedIn = fixture.broker.counters().get(Counter.PAGED_IN);
+
+        for (int reply = 20_000; reply < 20_020; reply += 2) {
+            fixture.publish("q", reply, reply + 1, header);
+            List<Integer> wanted = List.of(reply, reply + 1, (reply - 20_000) * 999);
+            List<TestConsumer> consumers = wanted.stream().map(i -> fixture.consume(header.apply(i), 0)).toList();
+            fixture.publish("q", reply + 1, reply + 2, header);
+            assertThat(consumers).map(each -> Integer.valueOf(String.join(",", each.texts()))).isEqualTo(wanted);
+            consumers.forEach(fixture::cancel);
+        }
+
+        assertThat(fixture.evaluations).isLessThan(300);
+        assertThat(fixture.broker.counters().get(Counter.PAGED_IN) - pagedIn).isBetween(1L, 1000L);
+        fixture.client.<Long>asks(reply -> fixture.client.client.topology().deleteQueue("q", false, false, reply));
+        assertThat(fixture.searchMemory().used()).isZero();
+    }
+
+    @Test
+    void shouldExamineOnlyItsOwnPartOfABacklogForEachConsumer() {
+        fixture.client.declaresDurable("q", Map.of());
+        fixture.publish("q", 0, 6000, i -> "type='order',k=" + i % 200);
+
+        IntStream.range(0, 50).forEach(k -> assertThat(fixture.consume("type = 'order' AND k = " + k, 0).texts())
+                .isEqualTo(IntStream.range(0, 30).mapToObj(i -> "" + (200 * i + k)).toList()));
+
+        assertThat(fixture.evaluations).isLessThan(2 * 6000);
     }
 }

@@ -7,6 +7,8 @@ import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.message.PropertyEquality;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.selector.InvalidSelectorException;
@@ -42,6 +44,10 @@ final class SelectorFixture implements MessageFormat {
     void resetCounts() {
         evaluations = 0;
         decodedValues = 0;
+    }
+
+    ResourceLedger searchMemory() {
+        return broker.engine.context(0).memory.budget().of(Resource.SEARCH_INDEX_MEMORY);
     }
 
     MessageFilter compile(String text) {

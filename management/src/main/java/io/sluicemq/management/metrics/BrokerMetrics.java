@@ -15,6 +15,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.users.IdentityProviderStatus;
+import io.sluicemq.base.Bound;
 import io.sluicemq.management.metrics.MetricDefinition.Source;
 import java.util.ArrayList;
 import java.util.List;
@@ -152,6 +153,11 @@ final class BrokerMetrics {
                                 .isPresent() ? 1 : 0)),
                 counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),
+                counter("sluicemq_bound_evictions_total",
+                        "Items that this process evicted or discarded at an internal bound.",
+                        (_, points) -> Stream.of(Bound.values())
+                                .forEach(each -> points.add(each.count(), each.label())))
+                        .by("bound"),
                 gauge("sluicemq_message_id_alias_bytes",
                         "Memory used to correlate the replies of Core and AMQP 0-10 clients, at most 2 MiB.",
                         single(data -> data.server().messageIdAliasBytes())),

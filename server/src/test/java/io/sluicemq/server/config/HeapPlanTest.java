@@ -20,6 +20,10 @@ class HeapPlanTest {
                 case MESSAGE_MEMORY, BLOCKED_PUBLISH_DISK -> 0; // counted above; journal space
                 case TOPOLOGY_MEMORY -> plan.topologyBytes();
                 case CONNECTION_MEMORY -> plan.connectionBytes();
+                case SEARCH_INDEX_MEMORY -> {
+                    assertThat(each.capacity()).isLessThan(plan.reserveBytes());
+                    yield 0; // a part of the reserve
+                }
                 case DUPLICATE_IDS, PRODUCER_SEQUENCES -> each.capacity();
                 case INPUT_MEMORY, XA_MEMORY, TRANSACTION_MEMORY, UNACKNOWLEDGED_MEMORY, CONVERSION_MEMORY -> {
                     assertThat(each.capacity()).isLessThan(plan.messageBytes());

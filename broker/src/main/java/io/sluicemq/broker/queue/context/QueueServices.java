@@ -21,13 +21,15 @@ import java.util.function.Consumer;
  * @param matching schedules the selector evaluations on the loop
  * @param topologyMemory the virtual host's memory for definitions
  * @param unackedMemory the virtual host's memory for the entries of unacknowledged messages
+ * @param searchMemory the virtual host's memory for search indexes
  * @param topicConsumers the consumers of all subscriptions of each topic
  * @param frozen whether the virtual host is frozen, so that no timer may change its queues
  */
 public record QueueServices(
         Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficHistory history,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
-        Share unackedMemory, EventSource events, PerNameCounter topicConsumers, BooleanSupplier frozen) {
+        Share unackedMemory, Share searchMemory, EventSource events, PerNameCounter topicConsumers,
+        BooleanSupplier frozen) {
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */
     public UnackedAllowance newAllowance(Holder holder, Runnable onAvailable) {

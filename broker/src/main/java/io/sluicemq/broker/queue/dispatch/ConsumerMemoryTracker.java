@@ -19,8 +19,14 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class ConsumerMemoryTracker {
 
+    /** A consumer with fewer messages is not the cause of the shortage, and waits for the others to release memory. */
+    private static final int MIN_STALLED_MESSAGES = 1024;
+
     private final QueueState queue;
     private final Runnable dispatch;
+
+    /** False if no consumer has an exhausted allowance. */
+    private boolean mayBeExhausted;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
     private @Nullable Map<ConnectionIdentity, UnackedAllowance> allowances;
 
@@ -33,6 +39,7 @@ final class ConsumerMemoryTracker {
     void onDelivered(QueueConsumer consumer, Message message) {
         if (!consumer.isPresettled()) {
             allowance(consumer).add(message);
+            mayBeExhausted |= allowance(consumer).isExhausted();
         }
         if (consumer.hasEnded()) {
             return;
@@ -84,6 +91,36 @@ final class ConsumerMemoryTracker {
                 dispatch.run();
             }
         });
+    }
+
+    /**
+     * Sends an error to the consumers that would wait forever for their allowance, and conclude that the queue is empty.
+     * A consumer that has only prefetched its messages continues when it acknowledges them.
+     */
+    void failStalledConsumers() {
+        if (!mayBeExhausted || queue.ready.size() == 0) {
+            return;
+        }
+        mayBeExhausted = false;
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            if (consumer.allowance != null && consumer.allowance.isExhausted()) {
+                mayBeExhausted = true;
+                if (!consumer.limitReported && consumer.isLocal() && consumer.unsettled() >= MIN_STALLED_MESSAGES
+                        && consumer.accumulatesUnsettled()) {
+                    fail(consumer);
+                }
+            }
+        }
+    }
+
+    private void fail(QueueConsumer consumer) {
+        consumer.limitReported = true;
+        String reason = "the memory for unacknowledged messages is exhausted after " + consumer.unsettled()
+                + " messages; commit or acknowledge more often, or raise limits.message-memory";
+        queue.services.limitAudit()
+                .accept("delivery from " + queue + " to " + consumer.client() + ", because " + reason);
+        // Use a separate task: a protocol on this loop requeues the deliveries at once.
+        queue.loop().execute(() -> consumer.send(queue.loop(), () -> consumer.sink().onUnacknowledgedLimit(reason)));
     }
 
     int unackedAtLimit(ConnectionIdentity client) {

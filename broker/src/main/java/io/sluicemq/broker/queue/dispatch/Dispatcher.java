@@ -118,6 +118,7 @@ public final class Dispatcher {
         if (queue.ready.size() > 0) {
             readAhead();
             requestCredit();
+            consumerMemory.failStalledConsumers();
         } else if (!gets.isEmpty()) {
             serveGets(); // the messages they waited for are gone
         }
@@ -139,6 +140,8 @@ public final class Dispatcher {
         if (grouped || queue.consumers.hasFiltering()) {
             queue.consumers.offerFiltering(grouped, scanner.isReading());
             dispatch();
+        } else {
+            consumerMemory.failStalledConsumers();
         }
     }
 
@@ -291,6 +294,7 @@ public final class Dispatcher {
         consumerMemory.onDelivered(consumer, entry.message);
         queue.consumers.onDelivered(consumer, queue.groups.anyReady());
         queue.groups.onDelivered(entry, consumer);
+        queue.search.onDelivered(entry, consumer.filters());
         if (consumer.isPresettled()) {
             queue.dequeue.remove(entry, RemovalReason.AUTO_ACKNOWLEDGED, false, null);
             consumerMemory.updateInFlight(consumer);
@@ -502,6 +506,11 @@ public final class Dispatcher {
 
     void onSettled(QueueEntry entry) {
         consumerMemory.onSettled(entry.assignedConsumer(), entry.message);
+    }
+
+    /** See {@link ConsumerMemoryTracker#failStalledConsumers}. */
+    public void checkUnacknowledgedLimit() {
+        consumerMemory.failStalledConsumers();
     }
 
     public void onConsumerEnded(QueueConsumer consumer) {

@@ -8,7 +8,9 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +52,16 @@ public final class QueueConsumer {
 
     private long delivered;
     private int limitChanges;
+
+    /** The most credit that the client has granted at once. */
+    private long largestGrant;
+    private long deliveredAtSettlement;
+
+    /** How many of its deliveries an open transaction has acknowledged; 0 for a small transaction. */
+    public int uncommitted;
+
+    /** Whether it was told that it has reached the limit of its {@link #allowance}. */
+    public boolean limitReported;
     private long windowBytes = WINDOW_BYTES;
     /** Null unless the journal is replicated. */
     private @Nullable HeldDeliveries held;
@@ -70,8 +82,8 @@ public final class QueueConsumer {
     private boolean stoppedByLimit;
     /** Number of messages marked undeliverable to this consumer. */
     public int refusals;
-    /** Number of message group buckets it owns. */
-    public int groups;
+    /** The number of the queue's latest assignment of a message group to it; 0 if it has had none. */
+    public long latestGroup;
     private @Nullable ConsumerCursor cursor;
     /** For a scanning consumer: whether unscanned messages may exist. */
     public boolean mayMatch = true;
@@ -82,6 +94,9 @@ public final class QueueConsumer {
 
     /** Whether only the messages that an index finds for its selector are offered to it. */
     public boolean idle;
+
+    /** The conditions by which the queue's search index finds candidates for its selector. */
+    public final List<SearchKey> searchKeys;
 
     /** Its own {@code x-consumer-timeout}; 0 if the timeout of the queue applies. */
     public final long timeoutMillis;
@@ -109,6 +124,7 @@ public final class QueueConsumer {
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
         this.spec = spec;
+        this.searchKeys = SearchKey.of(spec.filter());
         this.sink = sink;
         this.constraint = sink.constraint();
         this.clientLoop = clientLoop;
@@ -264,6 +280,7 @@ public final class QueueConsumer {
     /** Sets the total number of deliveries allowed. */
     public void limit(long count) {
         limit = count;
+        largestGrant = Math.max(largestGrant, count - delivered);
         limitChanges++;
         stoppedByLimit = limit <= delivered;
         if (stoppedByLimit && listener != null) {
@@ -292,6 +309,15 @@ public final class QueueConsumer {
                 && credit > 0 && delivered < limit
                 && (allowance == null || !allowance.isExhausted() || unsettled == 0)
                 && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);
+    }
+
+    /**
+     * Returns whether the application has taken its unsettled messages and asks for more, rather than having prefetched
+     * them: it keeps renewing its credit without settling, or its transaction has acknowledged nearly all of them.
+     */
+    public boolean accumulatesUnsettled() {
+        boolean renewsCredit = largestGrant > 0 && (delivered - deliveredAtSettlement) / 2 > largestGrant;
+        return credit > 0 && delivered < limit && (renewsCredit || uncommitted >= unsettled - unsettled / 8);
     }
 
     /** A client that asks for a single message does not prefetch it. */
@@ -355,6 +381,7 @@ public final class QueueConsumer {
 
     public void onSettled(int bytes) {
         unsettled--;
+        deliveredAtSettlement = delivered;
         unsettledBytes -= bytes;
         settledMessages++;
         if (credit != UNLIMITED) {

@@ -37,6 +37,9 @@ public interface QueueEntryOwner {
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();
 
+    /** Called on the queue's loop with the number of a consumer's deliveries that a large open transaction holds. */
+    void onUncommitted(QueueConsumer consumer, int deliveries);
+
     /** Called on the queue's loop when a consumer of this connection first skips a message that it cannot receive. */
     void onSkipped(ConnectionIdentity client, DeliveryConstraint constraint);
 

@@ -30,6 +30,7 @@ import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.search.SearchIndex;
 import java.lang.ref.WeakReference;
 import org.jspecify.annotations.Nullable;
 
@@ -59,6 +60,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final QueueConsumers consumers;
     public final UndeliverableHereIndex undeliverable;
     public final MessageGroups groups;
+    public final SearchIndex search;
     public final ProducerThrottle throttle;
     public final RateMeter rates;
     public final PendingMessages pending;
@@ -104,6 +106,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.undeliverable = new UndeliverableHereIndex(consumers);
         this.holder = definition.holder();
         this.groups = new MessageGroups(consumers, services.topologyMemory().ledger().share(holder));
+        this.search = new SearchIndex(this, ready, services.searchMemory().ledger().share(holder));
         this.throttle = new ProducerThrottle(loop);
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this);

@@ -269,6 +269,10 @@ final class ChannelConsumeHandler {
         precondition(0, "delivery acknowledgement on channel " + channel.number() + " timed out. " + reason);
     }
 
+    void onUnacknowledgedLimit(String reason) {
+        precondition(0, reason);
+    }
+
     long sentBytes() {
         return connection.sentBodyBytes();
     }
