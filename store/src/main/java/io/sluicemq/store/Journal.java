@@ -57,6 +57,7 @@ public final class Journal {
     private final JournalTail tail;
     private final JournalSpace space;
     private final JournalWriter writer;
+    private final SegmentRecycler recycler;
     private final CheckpointWriter checkpointer;
     private final List<JournalReader> readers = new ArrayList<>();
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
@@ -95,6 +96,7 @@ public final class Journal {
         }
         this.writer = new JournalWriter(this, disk, options, workers, tail, recovery.end());
         this.checkpointer = new CheckpointWriter(this, disk, recovery.checkpoints(), recovery.corruptCheckpoints());
+        this.recycler = new SegmentRecycler(this, disk, options.segmentBytes(), workers.nanoTime());
         this.durable = recovery.end();
         for (int i = 0; i < options.readers(); i++) {
             readers.add(new JournalReader(this, disk, segments, options));
@@ -339,8 +341,18 @@ public final class Journal {
         long retained = segmentUsage().stream().mapToLong(SegmentUsage::retainedBytes).sum();
         long allocated =
                 segmentUsage().stream().mapToLong(each -> each.end - each.start).sum() + options.segmentBytes();
-        long limit = Math.min(disk.usableBytes(), Long.MAX_VALUE / 2) - options.diskFreeLimitBytes() + allocated;
+        long limit = Math.min(disk.usableBytes(), Long.MAX_VALUE / 2) - options.diskFreeLimitBytes() + allocated
+                + recyclableBytes();
         return Math.max(0, (options.maxBytes() == 0 ? limit : Math.min(limit, options.maxBytes())) - retained);
+    }
+
+    /** The size of the freed segments that await reuse. They count as free space. */
+    public long recyclableBytes() {
+        return recycler.bytes();
+    }
+
+    SegmentRecycler recycler() {
+        return recycler;
     }
 
     void unpin(SegmentPin pin) {

@@ -36,6 +36,7 @@ final class JournalRecovery {
     private long end;
     private long scannedBytes;
     private long truncatedBytes;
+    private long bytesToErase;
     private long doneBytes;
     private long totalBytes;
     private long progressAt;
@@ -138,6 +139,7 @@ final class JournalRecovery {
                 throw new UnsupportedJournalFormatException(disk.location(),
                         segment.fileName() + " belongs to another journal");
             }
+            segment.previousStart = header.previousStart();
             return header;
         }
     }
@@ -247,7 +249,8 @@ final class JournalRecovery {
             }
         }
         end = hole;
-        truncatedBytes = leftover.bytes();
+        truncatedBytes = leftover.tornBytes();
+        bytesToErase = leftover.bytes();
         progress(segment.end - hole);
     }
 
@@ -287,8 +290,8 @@ final class JournalRecovery {
      */
     private void truncateTail(JournalSegment last) throws IOException {
         try (DiskFile file = disk.open(last.fileName())) {
-            if (truncatedBytes > 0) {
-                file.allocateZeros(end - last.start, truncatedBytes);
+            if (bytesToErase > 0) {
+                file.allocateZeros(end - last.start, bytesToErase);
             }
             file.sync();
         }
@@ -311,6 +314,7 @@ final class JournalRecovery {
             disk.delete(spare.fileName());
             spare = null;
         }
+        fitting.previousStart = last.previousStart;
         fitting.retain(last.retainedBytes(), last.retainedRecords());
         segments.set(segments.size() - 1, fitting);
         return fitting;

@@ -39,6 +39,12 @@ final class JournalSegment {
     /** The segment is needed while recovery may start below this position. */
     private final AtomicLong neededUntil = new AtomicLong();
 
+    /** See {@link SegmentHeader#previousStart}. Set before the segment is written. */
+    volatile long previousStart = SegmentHeader.NEW_FILE;
+
+    /** The file offset after the seal, or 0 unless this process has written the seal. */
+    volatile long sealedBytes;
+
     JournalSegment(long start, long end) {
         this.start = start;
         this.end = end;
@@ -55,6 +61,10 @@ final class JournalSegment {
 
     String fileName() {
         return SegmentHeader.fileName(start);
+    }
+
+    String temporaryFileName() {
+        return fileName() + CheckpointFile.TEMP_SUFFIX;
     }
 
     long firstRecord() {

@@ -25,12 +25,12 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     private static final int ALLOCATE_BYTES = 4 << 20;
     /** Above this write rate, zero-filling costs more disk bandwidth than the faster syncs save. */
     private static final double MAX_ZERO_FILL_BYTES_PER_NANO = 16e6 / 1e9;
-    private static final String TEMP_SUFFIX = CheckpointFile.TEMP_SUFFIX;
 
     private final Journal journal;
     private final Disk disk;
     private final ActiveSegmentList segments;
     private final JournalTail tail;
+    private final SegmentRecycler recycler;
     private final JournalOptions options;
     private final JournalWorkerScheduler workers;
     private final CheckpointWriter checkpointer;
@@ -68,6 +68,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         this.disk = disk;
         this.segments = segments;
         this.tail = tail;
+        this.recycler = journal.recycler();
         this.options = options;
         this.workers = workers;
         this.checkpointer = checkpointer;
@@ -93,8 +94,10 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         try {
             long now = workers.nanoTime();
+            trimRecycledFiles();
             long pause = Math.min(prepareSpare(now), checkFreeSpace(now));
             pause = Math.min(pause, updateFullState()); // before the new spare is offered, so the size limit holds
+            pause = Math.min(pause, recycler.expire(now));
             return Math.min(Math.min(pause, deleteIdle(now)), compact(now));
         } catch (IOException | RuntimeException | Error e) {
             journal.fail("journal segment maintenance failed: " + e, e);
@@ -158,6 +161,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
                 journal.space().onRenewalFailed();
             }
             discardPartial();
+            recycler.clear();
             return retryLater(wantedBytes, now);
         }
     }
@@ -250,10 +254,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             return; // a rotation took the spare or may take it; the next step checks again
         }
         JournalSegment next = new JournalSegment(start, start + bytes);
-        file = disk.create(tempName(next));
+        DiskFile recycled = recycler.reuseFor(next, now);
+        file = recycled != null ? recycled : disk.create(next.temporaryFileName());
         next.isReserve = isReserve;
         allocating = next;
-        allocated = 0;
+        allocated = recycled != null ? bytes : 0;
         long written = journal.written();
         zeroFill = bytes <= options.segmentBytes() && (lastAllocationPosition < 0
                 || written - lastAllocationPosition < MAX_ZERO_FILL_BYTES_PER_NANO * (now - lastAllocationNanos));
@@ -262,11 +267,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     private void finish(JournalSegment ready, DiskFile written) throws IOException {
-        written.write(new SegmentHeader(ready.start, journal.id()).encode(), 0);
+        written.write(new SegmentHeader(ready.start, journal.id(), ready.previousStart).encode(), 0);
         written.sync();
         written.close();
         file = null;
-        disk.rename(tempName(ready), ready.fileName());
+        disk.rename(ready.temporaryFileName(), ready.fileName());
         disk.syncDirectory();
         allocating = null;
         tail.offerSpare(ready);
@@ -276,19 +281,26 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         if (file != null) {
             file.close();
             file = null;
-            disk.delete(tempName(Objects.requireNonNull(allocating)));
+            disk.delete(Objects.requireNonNull(allocating).temporaryFileName());
         }
         allocating = null;
     }
 
-    private static String tempName(JournalSegment segment) {
-        return segment.fileName() + TEMP_SUFFIX;
+    /** Files that await reuse must never be the reason why the disk is full. */
+    private boolean hasSpaceToRecycle() throws IOException {
+        return !journal.isShortOfSpace() && disk.usableBytes() - options.diskFreeLimitBytes() >= 2L * options.segmentBytes();
+    }
+
+    private void trimRecycledFiles() throws IOException {
+        if (recycler.bytes() > 0 && !hasSpaceToRecycle()) {
+            recycler.clear();
+        }
     }
 
     private long checkFreeSpace(long now) throws IOException {
         if (now >= diskCheckNotBefore) {
             long usable = disk.usableBytes();
-            if (allocating == null && journal.space().measure(usable)) {
+            if (allocating == null && journal.space().measure(usable + recycler.bytes())) {
                 journal.onSpaceChanged();
             }
             lowDiskReason = usable >= options.diskFreeLimitBytes()
@@ -330,7 +342,9 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
                 continue;
             }
             try {
-                disk.delete(segment.fileName());
+                if (!hasSpaceToRecycle() || !recycler.offer(segment, now)) {
+                    disk.delete(segment.fileName());
+                }
             } catch (IOException e) {
                 journal.warn(LogEvent.FILE_NOT_DELETED, "Failed to delete an unused journal segment", e);
                 deleteNotBefore = now + DELETE_RETRY_NANOS;
@@ -365,6 +379,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     private long terminate() {
+        recycler.clear();
         try {
             discardPartial();
             if (compactor != null) {

@@ -125,6 +125,9 @@ public final class BackupCampaign implements Callable<Integer> {
         if (image.segments().stream().anyMatch(name -> Files.notExists(data.resolve(name)))) {
             findings.count("backups with segments that the broker deleted meanwhile");
         }
+        if (image.segments().stream().anyMatch(image::isRecycled)) {
+            findings.count("backups with recycled segments");
+        }
         if (image.records().stream().anyMatch(record -> record.type() == DirectoryImage.MOVED)) {
             findings.count("backups with compacted messages");
         }

@@ -66,6 +66,9 @@ public final class CorruptionCampaign implements Callable<Integer> {
                     InjectedFault.random(templates.get(i % templates.size()), new Random(random.nextLong()));
             findings.count("fault: " + fault.kind());
             findings.count("file: " + fault.file().replaceAll("[0-9a-f]{16}", "*"));
+            if (fault.template().image().isRecycled(fault.file())) {
+                findings.count("faults in a recycled segment");
+            }
             if (fault.destroyedRecords().stream().anyMatch(DirectoryImage.StoredRecord::chunk)) {
                 findings.count("faults that destroyed a chunk");
             }

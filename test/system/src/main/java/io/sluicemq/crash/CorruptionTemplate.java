@@ -24,15 +24,15 @@ record CorruptionTemplate(
         List<DirectoryImage> earlier, Map<String, List<Long>> queued) {
 
     /**
-     * Runs one broker through three stages: no checkpoint, several segments, and compacted. Returns each stage after a
-     * clean and an unclean stop.
+     * Runs one broker through four stages: no checkpoint, several segments, compacted, and recycled. Returns each stage
+     * after a clean and an unclean stop.
      */
     static List<CorruptionTemplate> create(Path data, Random random)
             throws IOException, InterruptedException, TimeoutException {
         List<CorruptionTemplate> templates = new ArrayList<>();
         Workload workload = new Workload(data, random);
         InProcessBroker.writeUsersFile(data);
-        for (String stage : List.of("new", "segmented", "compacted")) {
+        for (String stage : List.of("new", "segmented", "compacted", "recycled")) {
             try (InProcessBroker broker = new InProcessBroker(data)) {
                 workload.run(broker, stage);
                 templates.add(workload.template(stage, false, DirectoryImage.readWhenIdle(data)));
@@ -98,6 +98,13 @@ record CorruptionTemplate(
                     batch(broker, transacted, 40_000);
                 }
             }
+            for (int i = 0; stage.equals("recycled") && !endsInRecycledSegments(); i++) {
+                if (i == MAX_BATCHES) {
+                    throw new TimeoutException("no segment was recycled");
+                }
+                consume(transacted, "bulk", queued.get("bulk").size());
+                batch(broker, transacted, 40_000);
+            }
             for (int i = 0; i < 6; i++) {
                 batch(broker, transacted, stage.equals("segmented") ? 40_000 : 2_000);
                 consume(transacted, "bulk", 1);
@@ -118,6 +125,11 @@ record CorruptionTemplate(
             }
             broker.awaitConfirms();
             earlier.add(DirectoryImage.readWhenIdle(data));
+        }
+
+        private boolean endsInRecycledSegments() throws IOException {
+            DirectoryImage image = DirectoryImage.read(data);
+            return image.segments().reversed().stream().limit(2).allMatch(image::isRecycled);
         }
 
         private void batch(InProcessBroker broker, Channel transacted, int bulkBytes)

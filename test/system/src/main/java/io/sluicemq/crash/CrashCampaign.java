@@ -1,5 +1,6 @@
 package io.sluicemq.crash;
 
+import java.io.InputStream;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.process.BrokerExitedException;
@@ -199,6 +200,7 @@ public final class CrashCampaign implements Callable<Integer> {
                 findings.fault("restart " + (round - 1) + ": " + e.getMessage());
             }
             inspectLog(workDir, afterGracefulStop);
+            countRecycledSegments(workDir.resolve("data/log"));
             if (copy && round <= rounds && findings.faultCount() == 0) {
                 FileTrees.delete(workDir.resolve("crashed"));
                 copy(workDir.resolve("data"), workDir.resolve("crashed"));
@@ -286,6 +288,21 @@ public final class CrashCampaign implements Callable<Integer> {
             return;
         }
         out.printf("round %d: %s after %,d ms of load%n", round, graceful ? "stopped" : "killed", millis);
+    }
+
+    private void countRecycledSegments(Path journal) throws IOException {
+        if (!Files.isDirectory(journal)) {
+            return; // the broker did not start
+        }
+        try (Stream<Path> files = Files.list(journal)) {
+            for (Path segment : files.filter(file -> file.toString().endsWith(".log")).toList()) {
+                try (InputStream in = Files.newInputStream(segment)) {
+                    if (DirectoryImage.isRecycled(in.readNBytes(16))) {
+                        findings.count("recycled segments at the end of a round");
+                    }
+                }
+            }
+        }
     }
 
     /** No run may log an error, and a graceful stop must not leave a torn journal tail. */

@@ -1,5 +1,6 @@
 package io.sluicemq.crash;
 
+import java.util.zip.CRC32C;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -98,6 +99,28 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
         return files.keySet().stream().filter(name -> name.endsWith(".log")).toList();
     }
 
+    boolean isRecycled(String file) {
+        return file.endsWith(".log") && files.get(file) instanceof byte[] content && isRecycled(content);
+    }
+
+    static boolean isRecycled(byte[] segmentHeader) {
+        return segmentHeader[8] == 2;
+    }
+
+    /** Only the checksum tells a record from the stale contents of a recycled segment. */
+    private static boolean isRecordAt(ByteBuffer segment, int at) {
+        int length = segment.getInt(at);
+        if (length < HEADER_BYTES || length > segment.limit() - at) {
+            return false;
+        }
+        var crc = new CRC32C();
+        crc.update(segment.slice(at + 8, length - 8));
+        long journalId = segment.getLong(24) ^ segment.getLong(32);
+        long mask = ((segment.getLong(16) + at) ^ journalId) + length * 0x9E3779B97F4A7C15L;
+        mask = (mask ^ (mask >>> 32)) * 0xD6E8FEB86659FD93L;
+        return segment.getInt(at + 4) == (int) (crc.getValue() ^ mask ^ (mask >>> 32));
+    }
+
     /** Parses an intact journal. */
     List<StoredRecord> records() {
         Map<Long, Long> chunkedMessages = new HashMap<>();
@@ -110,7 +133,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
         List<StoredRecord> records = new ArrayList<>();
         for (String name : segments()) {
             ByteBuffer in = ByteBuffer.wrap(files.get(name)).order(ByteOrder.LITTLE_ENDIAN);
-            for (int at = 4096; at < in.limit() && in.getInt(at) != 0; at += (in.getInt(at) + 7) & -8) {
+            for (int at = 4096; at < in.limit() && isRecordAt(in, at); at += (in.getInt(at) + 7) & -8) {
                 int end = at + in.getInt(at);
                 int type = in.get(at + 8) & 0xFF;
                 long id = -1;

@@ -1,5 +1,7 @@
 package io.sluicemq.simulation.cluster;
 
+import java.nio.charset.StandardCharsets;
+import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.Epoch;
@@ -38,6 +40,11 @@ final class SimulatedMember {
         this.log = simulation.log;
         this.random = simulation.random;
         this.id = id;
+        if (simulation.adoptsJournal) {
+            try (var single = new RecyclingJournal(files, SimulatedLeader.OPTIONS, SimulatedLeader.JOURNAL_ID)) {
+                single.fillUntilSegment(3, "stale".repeat(200).getBytes(StandardCharsets.US_ASCII));
+            }
+        }
         Replica.create(files, meta, Map.of());
         open();
     }
