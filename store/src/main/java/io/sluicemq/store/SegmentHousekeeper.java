@@ -288,7 +288,8 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
 
     /** Files that await reuse must never be the reason why the disk is full. */
     private boolean hasSpaceToRecycle() throws IOException {
-        return !journal.isShortOfSpace() && disk.usableBytes() - options.diskFreeLimitBytes() >= 2L * options.segmentBytes();
+        return !journal.isShortOfSpace()
+                && disk.usableBytes() - options.diskFreeLimitBytes() >= 2L * options.segmentBytes();
     }
 
     private void trimRecycledFiles() throws IOException {

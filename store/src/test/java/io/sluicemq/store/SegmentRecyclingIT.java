@@ -118,7 +118,8 @@ class SegmentRecyclingIT {
             writer.append(FILLER);
         }
         ByteBuffer forged = JournalRecordFormat.encodeSynced(
-                1, ByteBuffer.wrap(bytes("forged")), 3L * SEGMENT + writer.journal.end() + 16, SegmentHeader.maskOf(ID));
+                1, ByteBuffer.wrap(bytes("forged")), 3L * SEGMENT + writer.journal.end() + 16,
+                SegmentHeader.maskOf(ID));
         writer.append(ByteBuffer.allocate(100).position(4).put(forged).array());
         writer.fillUntilSegment(3, FILLER);
         assertThat(disk.content(RECYCLED)).containsSequence(bytes("forged"));

@@ -54,11 +54,11 @@ public final class RecyclingJournal implements JournalListener, JournalReplayVis
     }
 
     public void checkpoint() {
-            journal.beginCheckpoint(journal.end()).commit(loop, failure -> {
-                if (failure != null) {
-                    throw new UncheckedIOException(failure);
-                }
-            });
+        journal.beginCheckpoint(journal.end()).commit(loop, failure -> {
+            if (failure != null) {
+                throw new UncheckedIOException(failure);
+            }
+        });
         loops.runAll();
     }
 

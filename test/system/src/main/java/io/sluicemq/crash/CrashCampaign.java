@@ -1,6 +1,5 @@
 package io.sluicemq.crash;
 
-import java.io.InputStream;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.process.BrokerExitedException;
@@ -9,6 +8,7 @@ import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;

@@ -1,6 +1,5 @@
 package io.sluicemq.crash;
 
-import java.util.zip.CRC32C;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,6 +17,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 
 /** The files of a data directory by relative path, with a record parser that shares no code with the broker's. */
 record DirectoryImage(NavigableMap<String, byte[]> files) {

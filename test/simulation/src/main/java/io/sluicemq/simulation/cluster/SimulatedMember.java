@@ -1,7 +1,5 @@
 package io.sluicemq.simulation.cluster;
 
-import java.nio.charset.StandardCharsets;
-import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.Epoch;
@@ -9,10 +7,12 @@ import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import io.sluicemq.store.replica.SnapshotSource;
+import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
