@@ -6,6 +6,7 @@ import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
 import static io.sluicemq.exhaustion.ExhaustedBroker.eventually;
 import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
 import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -14,14 +15,19 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.base.resource.Resource;
+import io.sluicemq.clients.JmsLibrary;
 import io.sluicemq.clients.RawMqttClient;
 import io.sluicemq.crash.TmpfsDisk;
 import io.sluicemq.process.BrokerProcess;
+import jakarta.jms.Session;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.AfterEach;
@@ -208,6 +214,38 @@ class DiskExhaustionTest {
         eventually().until(() -> broker.usage(Resource.DISK).used() > 7 << 20);
         assertThat(broker.usage(Resource.DISK).used()).isLessThan(10 << 20);
         broker.assertServed(BYSTANDER, "other");
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldPauseStompAndOpenWireBeforeALargeBody() throws Exception {
+        start("");
+        channel(GREEDY).queueDeclare("forgotten", true, false, false, null);
+        flood(GREEDY, 10_000, _ -> "forgotten");
+        assertIsolated("forgotten");
+        String body = "x".repeat(5 << 20);
+        Socket stomp = new Socket(InetAddress.getLoopbackAddress(), broker.port());
+        clients.add(stomp);
+        Thread.ofPlatform().daemon().start(new FutureTask<>(() -> {
+            stomp.getOutputStream().write(("CONNECT\nlogin:guest\npasscode:guest\n\n\0"
+                    + "SEND\ndestination:/queue/forgotten\npersistent:true\n\n" + body + "\0").getBytes(UTF_8));
+            return null;
+        }));
+        FutureTask<Void> openWire = new FutureTask<>(() -> {
+            try (var connection = JmsLibrary.OPENWIRE.connect(broker.port(), false)) {
+                var session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+                session.createProducer(session.createQueue("forgotten")).send(session.createTextMessage(body));
+            }
+            return null;
+        });
+        Thread.ofPlatform().daemon().start(openWire);
+
+        eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK).holders())
+                .filteredOn(each -> each.kind().equals("connection") && "guest".equals(each.user()))
+                .hasSize(2).allMatch(each -> each.used() < 2 << 20));
+
+        channel(GREEDY).queuePurge("forgotten");
+        assertThat(openWire).succeedsWithin(TIMEOUT);
     }
 
     // ---- the reserve
