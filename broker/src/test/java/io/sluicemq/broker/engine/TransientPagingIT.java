@@ -457,19 +457,22 @@ class TransientPagingIT {
         assertNothingIsLeft();
     }
 
-    @Test
-    void shouldBlockPublishersWhileTheDiskIsFullAndResume() {
+    /** With some free space, the queue stops at its share before the journal is full. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 64 << 10})
+    void shouldBlockPublishersWhileTheDiskIsFullAndResume(int freeBytes) {
         open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withDiskFreeLimitBytes(8 << 10))
                 .withMemory(BUDGET));
         producer.declares("q", Map.of());
-        broker.disk.setCapacityBytes(broker.disk.usedBytes() + (64 << 10));
+        broker.disk.setCapacityBytes(broker.disk.usedBytes() + freeBytes);
         int sent = 0;
         while (sent < 6000) {
             publish("q", sent, sent + 500);
             sent += 500;
             broker.advanceMillis(600);
         }
-        assertThat(broker.states.getLast().kind()).isEqualTo(JournalState.Kind.FULL);
+        assertThat(broker.log().state().kind())
+                .isEqualTo(freeBytes == 0 ? JournalState.Kind.FULL : JournalState.Kind.OPEN);
         assertThat(producer.lowCalls).isGreaterThan(producer.recoveredCalls);
         assertThat(broker.messageBytes()).isGreaterThan(BUDGET);
         assertThat(producer.depth("q")).isEqualTo(sent);

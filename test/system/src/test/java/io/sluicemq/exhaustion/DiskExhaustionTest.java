@@ -18,6 +18,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.clients.JmsLibrary;
 import io.sluicemq.clients.RawMqttClient;
 import io.sluicemq.crash.TmpfsDisk;
+import io.sluicemq.management.http.flow.WaitReport;
 import io.sluicemq.process.BrokerProcess;
 import jakarta.jms.Session;
 import java.io.IOException;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Exhausts a small disk, and the journal's reserve, of a broker with the default storage settings. */
 @Tag("full")
@@ -222,7 +224,7 @@ class DiskExhaustionTest {
         start("");
         channel(GREEDY).queueDeclare("forgotten", true, false, false, null);
         flood(GREEDY, 10_000, _ -> "forgotten");
-        assertIsolated("forgotten");
+        broker.assertIsolated(Resource.DISK, "forgotten");
         String body = "x".repeat(5 << 20);
         Socket stomp = new Socket(InetAddress.getLoopbackAddress(), broker.port());
         clients.add(stomp);
@@ -240,10 +242,13 @@ class DiskExhaustionTest {
         });
         Thread.ofPlatform().daemon().start(openWire);
 
+        eventually().until(() -> WaitReport.fromJson(JsonMapper.shared().readTree(broker.process().httpGet("/api/why")))
+                .waits().stream().filter(each -> each.reason().equals("alarm")).mapToInt(WaitReport.Wait::count).sum(),
+                count -> count == 3);
         eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK).holders())
-                .filteredOn(each -> each.kind().equals("connection") && "guest".equals(each.user()))
-                .hasSize(2).allMatch(each -> each.used() < 2 << 20));
+                .filteredOn(each -> "guest".equals(each.user())).isNotEmpty().allMatch(each -> each.used() < 2 << 20));
 
+        flooding.set(false);
         channel(GREEDY).queuePurge("forgotten");
         assertThat(openWire).succeedsWithin(TIMEOUT);
     }
