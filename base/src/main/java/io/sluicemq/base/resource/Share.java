@@ -1,5 +1,7 @@
 package io.sluicemq.base.resource;
 
+import java.util.Objects;
+
 /** One holder's access to a {@link ResourceLedger}. It has no state of its own, and needs no closing. Thread-safe. */
 public record Share(ResourceLedger ledger, Holder holder) {
 
@@ -13,6 +15,11 @@ public record Share(ResourceLedger ledger, Holder holder) {
 
     public Share connection(String connection) {
         return new Share(ledger, holder.connection(connection));
+    }
+
+    /** Returns the share of the holder's parent, which must exist. */
+    public Share parent() {
+        return new Share(ledger, Objects.requireNonNull(holder.parent()));
     }
 
     /** Returns the usage of the holder, including the holders below it. */

@@ -59,7 +59,7 @@ final class SessionBudget implements ConnectionMemory {
         if (spec.listener() instanceof ServerSession.AdminListener) {
             return null;
         }
-        Share user = memory.ledger().share(Objects.requireNonNull(holder().parent()));
+        Share user = memory.parent();
         return user.fits(CONNECTION_BYTES) ? reserve(CONNECTION_BYTES) : refuse(user);
     }
 

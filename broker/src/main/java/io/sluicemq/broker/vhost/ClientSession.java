@@ -69,12 +69,13 @@ public final class ClientSession {
             return true;
         }
         boolean excess = receivedIds >= RECEIVE_MAXIMUM && name.startsWith(SessionRecord.RECEIVED);
-        return excess ? memory.used() < memory.limit() / 2 : memory.fits(bytesOf(name));
+        return excess ? memory.parent().used() < memory.parent().limit() / 2 : memory.fits(bytesOf(name));
     }
 
-    /** Returns whether the session has used its share of topology memory. */
+    /** Returns whether the session's user has used seven eighths of its share of topology memory. */
     public boolean isMemoryShort() {
-        return memory.headroom() < VALUE_BYTES;
+        Share user = memory.parent();
+return user.headroom() < user.limit() / 8;
     }
 
     /** Returns whether ending the session would publish a will, or forget the ID of a received message. */

@@ -39,6 +39,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -192,7 +193,18 @@ class HeapExhaustionTest {
         assertIsolatedAndRecovered(Resource.INPUT_MEMORY);
     }
 
-    @ParameterizedTest
+    @Test
+void shouldCloseAChannelOnceTheHeadersOfIncompleteMessagesExceedTheirLimit() throws Exception {
+Amqp091HostileClient client = connectRaw();
+int channels = (16 << 20) / 120_000 + 1;
+for (int i = 1; i <= channels; i++) {
+client.channel(i).send(withHeader(i, "none", "x".repeat(120_000), 1));
+}
+
+assertThat(client.channelCloseCode(channels)).isEqualTo(506);
+}
+
+@ParameterizedTest
     @EnumSource
     @Exhausts(resource = Resource.UNACKNOWLEDGED_MEMORY, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
     void shouldStopOnlyTheConsumersThatDoNotAcknowledge(By by) throws Exception {
@@ -215,26 +227,41 @@ class HeapExhaustionTest {
     void shouldFailOnlyTheTransactionsOfTheLargestUser(By by) throws Exception {
         declare("q", null);
         Channel open = transacted(connect());
-        for (int step = 1; broker.usage(Resource.TRANSACTION_MEMORY).holders().stream()
-                .allMatch(holder -> holder.limit() - holder.used() > 250_000); step++) {
+        // A transaction is charged once it needs 256 KiB.
+for (int step = 1; transactionHeadroom() > 250_000; step++) {
             assertThat(step).isLessThan(100);
-            open = by == MANY_SMALL_HOLDERS && step % 4 == 0 ? transacted(connect()) : open;
-            publish(open, "q", 500);
-            open.queueDeclarePassive("q");
+            if (by == MANY_SMALL_HOLDERS && step % 4 == 0 && transactionHeadroom() > 600_000) {
+open = transacted(connect());
+}
+            publishAndPageOut(open, 500);
         }
         Channel refused = transacted(open.getConnection());
-        publish(refused, "q", 1_500);
+        publishAndPageOut(refused, 1_500);
         assertThatThrownBy(refused::txCommit).hasStackTraceContaining("reply-code=506");
 
         try (Connection bystander = broker.connect(BYSTANDER, "/")) {
             Channel channel = transacted(bystander);
-            publish(channel, "q", 1_500);
+            publishAndPageOut(channel, 1_500);
             channel.txCommit();
         }
         assertIsolatedAndRecovered(Resource.TRANSACTION_MEMORY);
     }
 
-    private static Channel transacted(Connection connection) throws IOException {
+    private static long transactionHeadroom() throws IOException {
+return broker.usage(Resource.TRANSACTION_MEMORY).holders().stream()
+.mapToLong(holder -> holder.limit() - holder.used()).min().orElse(Long.MAX_VALUE);
+}
+
+/** Only paged-out messages are charged, so larger ones follow until the transaction pages out. */
+private static void publishAndPageOut(Channel channel, int count) throws IOException {
+publish(channel, "q", count);
+for (int i = 0; i < 5; i++) {
+channel.basicPublish("", "q", null, new byte[120_000]);
+}
+channel.queueDeclarePassive("q");
+}
+
+private static Channel transacted(Connection connection) throws IOException {
         Channel channel = connection.createChannel();
         channel.txSelect();
         return channel;
