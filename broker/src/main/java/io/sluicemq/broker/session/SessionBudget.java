@@ -10,7 +10,6 @@ import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -75,7 +75,7 @@ public final class ClientSession {
     /** Returns whether the session's user has used seven eighths of its share of topology memory. */
     public boolean isMemoryShort() {
         Share user = memory.parent();
-return user.headroom() < user.limit() / 8;
+        return user.headroom() < user.limit() / 8;
     }
 
     /** Returns whether ending the session would publish a will, or forget the ID of a received message. */

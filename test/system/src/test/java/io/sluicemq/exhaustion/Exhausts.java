@@ -11,7 +11,7 @@ import java.lang.annotation.Target;
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 @Repeatable(Exhausts.Several.class)
-@interface Exhausts {
+public @interface Exhausts {
 
     Resource resource();
 

@@ -194,17 +194,17 @@ class HeapExhaustionTest {
     }
 
     @Test
-void shouldCloseAChannelOnceTheHeadersOfIncompleteMessagesExceedTheirLimit() throws Exception {
-Amqp091HostileClient client = connectRaw();
-int channels = (16 << 20) / 120_000 + 1;
-for (int i = 1; i <= channels; i++) {
-client.channel(i).send(withHeader(i, "none", "x".repeat(120_000), 1));
-}
+    void shouldCloseAChannelOnceTheHeadersOfIncompleteMessagesExceedTheirLimit() throws Exception {
+        Amqp091HostileClient client = connectRaw();
+        int channels = (16 << 20) / 120_000 + 1;
+        for (int i = 1; i <= channels; i++) {
+            client.channel(i).send(withHeader(i, "none", "x".repeat(120_000), 1));
+        }
 
-assertThat(client.channelCloseCode(channels)).isEqualTo(506);
-}
+        assertThat(client.channelCloseCode(channels)).isEqualTo(506);
+    }
 
-@ParameterizedTest
+    @ParameterizedTest
     @EnumSource
     @Exhausts(resource = Resource.UNACKNOWLEDGED_MEMORY, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
     void shouldStopOnlyTheConsumersThatDoNotAcknowledge(By by) throws Exception {
@@ -228,11 +228,11 @@ assertThat(client.channelCloseCode(channels)).isEqualTo(506);
         declare("q", null);
         Channel open = transacted(connect());
         // A transaction is charged once it needs 256 KiB.
-for (int step = 1; transactionHeadroom() > 250_000; step++) {
+        for (int step = 1; transactionHeadroom() > 250_000; step++) {
             assertThat(step).isLessThan(100);
             if (by == MANY_SMALL_HOLDERS && step % 4 == 0 && transactionHeadroom() > 600_000) {
-open = transacted(connect());
-}
+                open = transacted(connect());
+            }
             publishAndPageOut(open, 500);
         }
         Channel refused = transacted(open.getConnection());
@@ -248,20 +248,20 @@ open = transacted(connect());
     }
 
     private static long transactionHeadroom() throws IOException {
-return broker.usage(Resource.TRANSACTION_MEMORY).holders().stream()
-.mapToLong(holder -> holder.limit() - holder.used()).min().orElse(Long.MAX_VALUE);
-}
+        return broker.usage(Resource.TRANSACTION_MEMORY).holders().stream()
+                .mapToLong(holder -> holder.limit() - holder.used()).min().orElse(Long.MAX_VALUE);
+    }
 
-/** Only paged-out messages are charged, so larger ones follow until the transaction pages out. */
-private static void publishAndPageOut(Channel channel, int count) throws IOException {
-publish(channel, "q", count);
-for (int i = 0; i < 5; i++) {
-channel.basicPublish("", "q", null, new byte[120_000]);
-}
-channel.queueDeclarePassive("q");
-}
+    /** Only paged-out messages are charged, so larger ones follow until the transaction pages out. */
+    private static void publishAndPageOut(Channel channel, int count) throws IOException {
+        publish(channel, "q", count);
+        for (int i = 0; i < 5; i++) {
+            channel.basicPublish("", "q", null, new byte[120_000]);
+        }
+        channel.queueDeclarePassive("q");
+    }
 
-private static Channel transacted(Connection connection) throws IOException {
+    private static Channel transacted(Connection connection) throws IOException {
         Channel channel = connection.createChannel();
         channel.txSelect();
         return channel;
