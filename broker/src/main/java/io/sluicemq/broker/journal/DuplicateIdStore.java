@@ -1,6 +1,7 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.DuplicateIdCache;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;

@@ -20,6 +20,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.queue.entry.UncommittedDeliveries;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,6 +3,7 @@ package io.sluicemq.broker.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.DuplicateIdCache;
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;

@@ -25,9 +25,8 @@ public final class SelectorBenchmark implements Callable<Integer> {
 
     private static final int SUBSCRIBERS = 2000;
     private static final int STALE_REPLIES = 200_000;
-    private static final int MESSAGES = 10_000;
     private static final int IN_FLIGHT = 500;
-    private static final int REPLIES = 500;
+    private static final int MESSAGES_PER_REPLY = 20;
     private static final int WARM_UP_ROUNDS = 3;
     private static final double MAX_RATIO = 3;
 
@@ -37,6 +36,10 @@ public final class SelectorBenchmark implements Callable<Integer> {
     @Option(names = "--rounds", paramLabel = "N", defaultValue = "5",
             description = "Samples of each case (default: ${DEFAULT-VALUE}).")
     private int rounds;
+
+    @Option(names = "--messages", paramLabel = "N", defaultValue = "10000",
+            description = "Messages per sample; a twentieth as many replies (default: ${DEFAULT-VALUE}).")
+    private int messages;
 
     private final BridgeResults results = new BridgeResults(System.out);
 
@@ -51,8 +54,9 @@ public final class SelectorBenchmark implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (rounds < 1) {
-            throw new CommandLine.ParameterException(new CommandLine(this), "--rounds must be positive");
+        if (rounds < 1 || messages < SUBSCRIBERS) {
+            throw new CommandLine.ParameterException(new CommandLine(this),
+                    "--rounds must be positive, and --messages at least " + SUBSCRIBERS);
         }
         System.out.println(MachineInfo.description());
         MachineInfo.busy().ifPresent(System.out::println);
@@ -67,13 +71,13 @@ public final class SelectorBenchmark implements Callable<Integer> {
                             "amqp://127.0.0.1:" + broker.port() + "?jms.forceAsyncSend=true").createContext()) {
                 broker.declare(List.of("one", "many", "empty", "stale"));
                 results.table("Case", "CPU of the small case, us", "CPU of the large case, us", "Ratio");
-                compare(broker, "A topic with 1 and 2,000 subscribers", MESSAGES,
+                compare(broker, "A topic with 1 and 2,000 subscribers", messages,
                         subscribers(jms, jms.createTopic("t.one"), 1),
                         subscribers(jms, jms.createTopic("t.many"), SUBSCRIBERS));
-                compare(broker, "A queue with 1 and 2,000 consumers", MESSAGES,
+                compare(broker, "A queue with 1 and 2,000 consumers", messages,
                         subscribers(jms, jms.createQueue("one"), 1),
                         subscribers(jms, jms.createQueue("many"), SUBSCRIBERS));
-                compare(broker, "A reply behind 0 and 200,000 others", REPLIES,
+                compare(broker, "A reply behind 0 and 200,000 others", messages / MESSAGES_PER_REPLY,
                         replies(jms, jms.createQueue("empty"), 0),
                         replies(jms, jms.createQueue("stale"), STALE_REPLIES));
             }
@@ -103,7 +107,7 @@ public final class SelectorBenchmark implements Callable<Integer> {
     }
 
     /** Returns a load in which each message matches the next subscriber. */
-    private static Runnable subscribers(JMSContext jms, Destination destination, int count) {
+    private Runnable subscribers(JMSContext jms, Destination destination, int count) {
         List<JMSConsumer> consumers = new ArrayList<>();
         while (consumers.size() < count) {
             JMSContext session = jms.createContext(JMSContext.AUTO_ACKNOWLEDGE); // a session has at most 1,024 links
@@ -112,8 +116,8 @@ public final class SelectorBenchmark implements Callable<Integer> {
             }
         }
         return () -> {
-            for (int i = 0; i < MESSAGES + IN_FLIGHT; i++) {
-                if (i < MESSAGES) {
+            for (int i = 0; i < messages + IN_FLIGHT; i++) {
+                if (i < messages) {
                     jms.createProducer().setProperty("k", "v" + i % count).send(destination, "message");
                 }
                 if (i >= IN_FLIGHT) {
@@ -129,7 +133,7 @@ public final class SelectorBenchmark implements Callable<Integer> {
             jms.createProducer().setJMSCorrelationID("stale-" + i).send(queue, "reply");
         }
         return () -> {
-            for (int i = 0; i < REPLIES; i++) {
+            for (int i = 0; i < messages / MESSAGES_PER_REPLY; i++) {
                 String id = "request-" + ++lastReply;
                 jms.createProducer().setJMSCorrelationID(id).send(queue, "reply");
                 try (JMSConsumer consumer = jms.createConsumer(queue, "JMSCorrelationID = '" + id + "'")) {

@@ -1,11 +1,8 @@
-package io.sluicemq.broker.transaction;
+package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.entry.QueueEntryOwner;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -14,7 +11,7 @@ import java.util.Map;
  * otherwise distinguish them from prefetched ones; see {@link QueueConsumer#accumulatesUnsettled}.
  */
 @LoopOwned
-final class UncommittedDeliveries {
+public final class UncommittedDeliveries {
 
     /** The number of deliveries for each report, and of those that a transaction does not count at first. */
     private static final int STEP = 64;
@@ -27,11 +24,11 @@ final class UncommittedDeliveries {
     private int total;
     private boolean reportDue;
 
-    UncommittedDeliveries(Loop loop) {
+    public UncommittedDeliveries(Loop loop) {
         this.loop = loop;
     }
 
-    void add(Delivery delivery) {
+    public void add(Delivery delivery) {
         if (++total > STEP && delivery.origin() instanceof QueueEntry entry
                 && entry.consumer instanceof QueueConsumer consumer && !consumer.hasEnded()) {
             Source source = new Source(entry.queue, consumer);
@@ -47,7 +44,7 @@ final class UncommittedDeliveries {
         }
     }
 
-    void clear() {
+    public void clear() {
         counts.keySet().forEach(source -> report(source, 0));
         counts.clear();
         total = 0;

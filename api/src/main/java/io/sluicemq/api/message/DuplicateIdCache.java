@@ -1,8 +1,7 @@
-package io.sluicemq.broker.journal;
+package io.sluicemq.api.message;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.resource.Share;
 import java.util.ArrayList;
@@ -118,7 +117,7 @@ public final class DuplicateIdCache {
     private int virtualHostHash;
 
     /** Creates a cache of at most {@code window} IDs per scope. */
-    DuplicateIdCache(int window, Share memory) {
+    public DuplicateIdCache(int window, Share memory) {
         this.window = window;
         this.memory = memory;
     }
@@ -278,7 +277,7 @@ public final class DuplicateIdCache {
     }
 
     /** Removes all IDs, and returns whether there were any. */
-    synchronized boolean clear() {
+    public synchronized boolean clear() {
         boolean any = scopes > 0;
         memory.release(bytes);
         table = new @Nullable Scope[MIN_TABLE_SIZE];
@@ -290,7 +289,7 @@ public final class DuplicateIdCache {
     }
 
     /** Returns the durable IDs, in the order in which to add them to another cache. */
-    synchronized List<DuplicateId> durableIds() {
+    public synchronized List<DuplicateId> durableIds() {
         List<DuplicateId> result = new ArrayList<>();
         forEachScope(scope -> {
             if ((scope.high & Scope.DURABLE) != 0) {
