@@ -212,7 +212,11 @@ public final class CrashCampaign implements Callable<Integer> {
         List<String> options = new ArrayList<>(List.of("--data", workDir.resolve("data").toString()));
         if (quick) {
             InProcessBroker.writeUsersFile(workDir.resolve("data"));
-            options.addAll(List.of("--set", "storage.segment-size=1MiB", "--set", "anonymous-login=true"));
+            options.addAll(List.of("--set", "anonymous-login=true"));
+        }
+        if (quick || config == null) {
+            // A round is too short to free and recycle segments of the default size.
+            options.addAll(List.of("--set", "storage.segment-size=1MiB"));
         }
         Path file = config;
         if (sync != null) {
