@@ -56,7 +56,7 @@ final class TopicRoutes {
                 incoming.put(address, topics);
             }
         }
-        if (!entry.configuredHere() && !entry.isShard()) {
+        if (!entry.configuredHere()) {
             retireQueues(queue -> !names.uses(queue));
         }
     }

@@ -46,7 +46,7 @@ final class SelectorParser {
     private int depth;
     private long passes;
     private final Map<String, IdentifierExpression> identifiers = new HashMap<>();
-    private final Set<String> searched = new HashSet<>();
+    private int cacheSize;
 
     SelectorParser(String text) throws InvalidSelectorException {
         this.lexer = new SelectorLexer(text);
@@ -64,11 +64,11 @@ final class SelectorParser {
 
     /** See {@link CompiledSelector#passes}. Valid after {@link #parse}. */
     long passes() {
-        return passes;
+        return passes + identifiers.size();
     }
 
-    List<String> searched() {
-        return List.copyOf(searched);
+    int cacheSize() {
+        return cacheSize;
     }
 
     // ---- conditions
@@ -129,8 +129,7 @@ final class SelectorParser {
                     && (left.type() == Type.BOOLEAN || right.type() == Type.BOOLEAN)) {
                 expect(left.type(), right, position);
             }
-            if (left instanceof IdentifierExpression(String name) && right instanceof IdentifierExpression) {
-                searched.add(name);
+            if (left instanceof IdentifierExpression && right instanceof IdentifierExpression) {
                 passes++; // the selector's length bounds every other comparison
             }
             return new ComparisonExpression(left, operator, right);
@@ -198,9 +197,6 @@ final class SelectorParser {
             throw new InvalidSelectorException("the LIKE pattern ends with its escape character", position);
         }
         passes += pattern.passes();
-        if (pattern.passes() > 0) {
-            searched.add(identifier.name());
-        }
         return new LikeExpression(identifier, negated, pattern);
     }
 
@@ -338,7 +334,14 @@ final class SelectorParser {
             throw new InvalidSelectorException(
                     token.description() + " is not a header field that selectors can use", token.position());
         }
-        return identifiers.computeIfAbsent(name, IdentifierExpression::new);
+        IdentifierExpression identifier = identifiers.get(name);
+        if (identifier == null) {
+            identifier = new IdentifierExpression(name, identifiers.size());
+            identifiers.put(name, identifier);
+        } else {
+            cacheSize = Math.max(cacheSize, identifier.index() + 1);
+        }
+        return identifier;
     }
 
     // ---- types

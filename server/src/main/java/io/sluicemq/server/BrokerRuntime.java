@@ -11,8 +11,6 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.base.resource.ResourceRegistry;
-import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
@@ -30,7 +28,6 @@ import io.sluicemq.transport.ClientPolicy;
 import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
-import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
@@ -39,7 +36,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -65,8 +61,6 @@ final class BrokerRuntime {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
-    private final ResourceRegistry resources = new ResourceRegistry();
-    private final SocketBudget sockets;
     private final ManagementEndpoints management;
     private @Nullable DataDirectory data;
 
@@ -85,9 +79,7 @@ final class BrokerRuntime {
 
     private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
         this.started = started;
-        NetworkPlan network = NetworkPlan.ofProcess(started);
-        this.sockets = new SocketBudget(network.sockets(), resources);
-        this.management = new ManagementEndpoints(this, started, network.httpConnections());
+        this.management = new ManagementEndpoints(this, started);
     }
 
     static BrokerRuntime start(ReloadableConfig.LoadedConfig loaded) {
@@ -122,7 +114,6 @@ final class BrokerRuntime {
 
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
-        users.authenticator().registerResources(resources);
         if (started.shards() != null) {
             users.setShardSecret(started.shards().secret());
         }
@@ -152,7 +143,7 @@ final class BrokerRuntime {
         List<String> held = started.shards() == null
                 ? config.virtualHosts()
                 : engine.unplacedVirtualHosts(config, settings().documents().readShard(started.shards().list()));
-        engine.start(config, held, cluster, users().authenticator(), sockets, failures, onJournalFailed);
+        engine.start(config, held, cluster, users().authenticator(), failures, onJournalFailed);
     }
 
     /**
@@ -244,7 +235,7 @@ final class BrokerRuntime {
             ClientPolicy clients, String key) {
         LimitsConfig limits = config().limits();
         ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
-        ListenerOptions options = defaults.withMaxConnections(limits.maxConnections())
+        ListenerOptions options = defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
                 .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout())
                 .withSecurity(tls, clients);
         try {
@@ -253,10 +244,6 @@ final class BrokerRuntime {
             String hint = Objects.requireNonNull(e.getMessage()).endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
-    }
-
-    SocketBudget sockets() {
-        return sockets;
     }
 
     ShardTunnel shardTunnel() {
@@ -306,18 +293,6 @@ final class BrokerRuntime {
             LOG.debug("Cannot read the file permissions of {}: {}", file, e.toString());
             return false;
         }
-    }
-
-    /** The resources that belong to the process. Each engine has its own registry for the others. */
-    ResourceRegistry resources() {
-        return resources;
-    }
-
-    List<ResourceUsage> resourceUsage() {
-        List<ResourceUsage> all = new ArrayList<>(resources.usage());
-        serving().ifPresent(current -> all.addAll(current.engine().resources().usage()));
-        all.sort(Comparator.comparing(ResourceUsage::resource));
-        return all;
     }
 
     ServerConfig config() {

@@ -31,7 +31,6 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
 import io.sluicemq.transport.NettyLoopGroup;
@@ -100,11 +99,6 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public CompletableFuture<ServerMetricsSnapshot> metrics() {
         return metrics.collect();
-    }
-
-    @Override
-    public List<ResourceUsage> resources() {
-        return broker.resourceUsage();
     }
 
     @Override

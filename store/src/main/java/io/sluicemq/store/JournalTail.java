@@ -31,7 +31,6 @@ final class JournalTail {
     private int allocated; // guarded by `rotating`
     private volatile boolean contended;
     private volatile long wantedSegmentBytes;
-    private volatile boolean reserveWanted;
     private Runnable onCapacity = () -> {};
     private Runnable onSpareWanted = () -> {};
 
@@ -122,7 +121,6 @@ final class JournalTail {
             return null;
         }
         if (newSegment) {
-            buffer.segment.unusedEndBytes = buffer.segment.end - buffer.base - sealed;
             segments.add(segment);
             wantedSegmentBytes = 0;
         }
@@ -188,18 +186,6 @@ final class JournalTail {
         return wantedSegmentBytes;
     }
 
-    /** Asks for a spare even if only a small one fits on the disk. */
-    void requestReserve() {
-        if (!reserveWanted) {
-            reserveWanted = true;
-            onSpareWanted.run();
-        }
-    }
-
-    boolean isReserveWanted() {
-        return reserveWanted;
-    }
-
     /** The preallocated next segment, or null. */
     @Nullable
     JournalSegment spare() {
@@ -209,7 +195,6 @@ final class JournalTail {
     /** Installs the spare, of which there must be none. Housekeeping thread only. */
     void offerSpare(JournalSegment fresh) {
         spare.set(fresh);
-        reserveWanted = false;
         onCapacity.run();
     }
 
@@ -237,17 +222,8 @@ final class JournalTail {
         wantedSegmentBytes = 0;
     }
 
-    /** Returns the bytes of the last segment that follow all claims. */
-    long unclaimedBytes() {
-        AppendBuffer buffer = current;
-        return buffer.segment.end - JournalRecordFormat.SEAL_BYTES - claimedEnd(buffer);
-    }
-
     long claimedEnd() {
-        return claimedEnd(current);
-    }
-
-    private static long claimedEnd(AppendBuffer buffer) {
+        AppendBuffer buffer = current;
         while (buffer.isBeingSealed()) {
             Thread.onSpinWait(); // the sealing thread is one store away from publishing the end
         }

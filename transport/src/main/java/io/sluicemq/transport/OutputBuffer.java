@@ -27,19 +27,15 @@ final class OutputBuffer {
     private long iterationBytes;
 
     /** Returns the buffer to append to, and allocates it if there is none. */
-    ByteBuf buffer(ByteBufAllocator allocator, SocketAccount account) {
+    ByteBuf buffer(ByteBufAllocator allocator) {
         if (buffer == null) {
-            buffer = allocator.directBuffer(Math.min(expectedBytes, account.windowBytes()));
+            buffer = allocator.directBuffer(expectedBytes);
         }
         return buffer;
     }
 
     int bufferedBytes() {
         return buffer == null ? 0 : buffer.readableBytes();
-    }
-
-    int capacity() {
-        return buffer == null ? 0 : buffer.capacity();
     }
 
     boolean isFull() {

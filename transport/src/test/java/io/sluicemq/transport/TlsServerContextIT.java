@@ -48,8 +48,7 @@ class TlsServerContextIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final UnpooledByteBufAllocator allocator = new UnpooledByteBufAllocator(true);
     private final NettyLoopGroup loops =
-            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ofMillis(1), SocketBudget.unlimited(),
-                    allocator);
+            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ofMillis(1), allocator);
     private final List<Authenticator.Peer> peers = new CopyOnWriteArrayList<>();
     private final List<Socket> sockets = new ArrayList<>();
     private TcpListener listener;
@@ -243,10 +242,11 @@ class TlsServerContextIT {
         TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
                 null, TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2);
         listener = TcpListener.open(
-                loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls));
+                loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls).withLimits(10, 2));
         plain();
         plain();
-        await().until(() -> listener.counters().unauthenticated() == 2);
+        readToEnd(plain());
+        await().until(() -> listener.counters().refused() == 1);
     }
 
     private void sendAndReadToEnd(byte[] bytes) throws IOException {

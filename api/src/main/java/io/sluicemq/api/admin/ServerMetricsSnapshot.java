@@ -3,7 +3,6 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.HistogramData;
-import io.sluicemq.base.resource.ResourceUsage;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,8 +27,7 @@ public record ServerMetricsSnapshot(
         Optional<JournalMetrics> journal,
         List<BridgeStatus> links,
         List<PolicyMetrics> policies,
-        List<IdentityProviderStatus> identityProviders,
-        List<ResourceUsage> resources) {
+        List<IdentityProviderStatus> identityProviders) {
 
     /** The number of one virtual host's stored policies, and the length of their text. */
     public record PolicyMetrics(int count, int characters) {}

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.admission;
 
 import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.PublishRateLimit;
 
 /**
  * Marks the completion of a publish that another broker has already confirmed. A full account neither blocks nor refuses
@@ -15,9 +14,4 @@ public interface CapacityOverdraft {
     }
 
     void onOverdrawn(CapacityAccount account);
-
-    /** Returns whether the message passes the rate limit of an address before its turn. It counts in either case. */
-    default boolean tryExceed(PublishRateLimit limit) {
-        return false;
-    }
 }

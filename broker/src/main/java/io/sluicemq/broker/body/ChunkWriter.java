@@ -7,7 +7,6 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
@@ -29,7 +28,6 @@ final class ChunkWriter implements BodyWriter {
     private final BrokerJournal journal;
     /** Null for the broker's own writers. */
     final InputBudget.@Nullable Account input;
-    final @Nullable ConnectionDiskState disk;
     private final int maxChunkBytes;
     private @Nullable ChunkSequence sequence;
     /** The bytes between position and limit are not yet in the journal. */
@@ -49,9 +47,7 @@ final class ChunkWriter implements BodyWriter {
     private @Nullable BrokerError failure;
     private @Nullable Callback<ChunkedBody> finishing;
 
-    ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input,
-            @Nullable ConnectionDiskState disk) {
-        this.disk = disk;
+    ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input) {
         this.journal = journal;
         this.input = input;
         this.maxChunkBytes = journal.maxChunkBytes();
@@ -83,7 +79,7 @@ final class ChunkWriter implements BodyWriter {
             piece.get(piece.position(), prefix, length, prefix.length - length);
         }
         length = (int) bytes;
-        store.onPartialBytes(this, piece.remaining());
+        store.onPartialBytes(piece.remaining());
         return append(piece.duplicate());
     }
 
@@ -177,11 +173,6 @@ final class ChunkWriter implements BodyWriter {
         return !waiting;
     }
 
-    /** Whether its connection has reached its share of the disk. */
-    boolean isLimited() {
-        return disk != null && disk.isLimited();
-    }
-
     String virtualHost() {
         return input == null ? "" : input.virtualHost();
     }
@@ -196,7 +187,7 @@ final class ChunkWriter implements BodyWriter {
         int chunks = 0;
         int bytes = 0;
         boolean isNew = sequence == null;
-        while ((long) buffer.remaining() + piece.remaining() >= minBytes && !isLimited()) {
+        while ((long) buffer.remaining() + piece.remaining() >= minBytes) {
             int first = Math.min(buffer.remaining(), maxChunkBytes);
             int second = Math.min(piece.remaining(), maxChunkBytes - first);
             ChunkSequence appended = journal.appendChunk(

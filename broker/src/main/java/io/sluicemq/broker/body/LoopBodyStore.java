@@ -11,20 +11,17 @@ import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.disk.ConnectionDiskState;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
-import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.JournalState;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -56,8 +53,6 @@ public final class LoopBodyStore implements BodyStore {
     private final Consumer<Runnable> whenDurable;
     private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
     private final SequencedSet<ChunkWriter> waiting = new LinkedHashSet<>();
-    /** The writers whose connections have reached their share of the disk. */
-    private final SequencedSet<ChunkWriter> limited = new LinkedHashSet<>();
     /** The bytes that each virtual host has written in this round. */
     private final Map<String, Long> roundBytes = new HashMap<>();
     private final ConversionScheduler conversions;
@@ -100,15 +95,15 @@ public final class LoopBodyStore implements BodyStore {
 
     @Override
     public BodyWriter openWriter(BodyWriter.Listener listener) {
-        return openWriter(listener, null, null);
+        return openWriter(listener, null);
     }
 
     /** Returns this store for one connection, whose input includes what its writers buffer. */
-    public BodyStore forConnection(InputBudget.Account input, ConnectionDiskState disk) {
+    public BodyStore forConnection(InputBudget.Account input) {
         return new BodyStore() {
             @Override
             public BodyWriter openWriter(BodyWriter.Listener listener) {
-                return LoopBodyStore.this.openWriter(listener, input, disk);
+                return LoopBodyStore.this.openWriter(listener, input);
             }
 
             @Override
@@ -130,7 +125,7 @@ public final class LoopBodyStore implements BodyStore {
 
     /** @param share the virtual host's share of the memory for conversions */
     public ConversionStore conversions(Share share) {
-        return conversions.forUser(share);
+        return conversions.forHost(share);
     }
 
     @Nullable
@@ -138,14 +133,13 @@ public final class LoopBodyStore implements BodyStore {
         if (journal.state().kind() != JournalState.Kind.OPEN) {
             return null;
         }
-        ChunkWriter writer = openWriter(listener, null, null);
+        ChunkWriter writer = openWriter(listener, null);
         writer.temporary = true;
         return writer;
     }
 
-    private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input,
-            @Nullable ConnectionDiskState disk) {
-        ChunkWriter writer = new ChunkWriter(this, listener, journal, input, disk);
+    private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
+        ChunkWriter writer = new ChunkWriter(this, listener, journal, input);
         writers.add(writer);
         counters.increment(Counter.PARTIAL_BODIES);
         memory.budget().partialBodies().add(1);
@@ -154,17 +148,24 @@ public final class LoopBodyStore implements BodyStore {
 
     void onEnded(ChunkWriter writer) {
         writers.remove(writer);
-        limited.remove(writer);
         waiting.remove(writer);
         counters.decrement(Counter.PARTIAL_BODIES);
         memory.budget().partialBodies().add(-1);
-        onPartialBytes(writer, -writer.length());
+        onPartialBytes(-writer.length());
     }
 
-    void onPartialBytes(ChunkWriter writer, int deltaBytes) {
-        if (writer.disk != null) {
-            writer.disk.addUploadedBytes(deltaBytes);
+    /** Returns the size of each connection's partial bodies in the journal. */
+    public Map<InputBudget.Account, Long> uploadedBytes() {
+        Map<InputBudget.Account, Long> bytes = new HashMap<>();
+        for (ChunkWriter writer : writers) {
+            if (writer.input != null) {
+                bytes.merge(writer.input, (long) writer.length(), Long::sum);
+            }
         }
+        return bytes;
+    }
+
+    void onPartialBytes(int deltaBytes) {
         counters.add(Counter.PARTIAL_BODY_BYTES, deltaBytes);
         memory.budget().partialBodyBytes().add(deltaBytes);
     }
@@ -178,36 +179,16 @@ public final class LoopBodyStore implements BodyStore {
 
     void await(ChunkWriter writer) {
         reportIfFull(writer);
-        if (writer.isLimited()) {
-            waiting.remove(writer);
-            limited.add(writer);
-        } else {
-            waiting.add(writer);
-            scheduleResume();
-        }
-    }
-
-    /** Stops, resumes or fails the writers whose connections have reached or left their share of the disk. */
-    public void onDiskSharesChanged() {
-        for (ChunkWriter writer : writers.stream().sorted(Comparator.comparingInt(ChunkWriter::length).reversed())
-                .toList()) {
-            if (writer.disk != null && writer.disk.mustDiscardUpload()
-                    && journal.state().kind() == JournalState.Kind.OPEN) {
-                writer.fail(new BrokerError.Unavailable(
-                        "cannot store the message body: " + ResourceAlarmMonitor.DISK_SHARE_REASON));
-            } else if (!writer.isLimited() && limited.remove(writer)) {
-                await(writer);
-            }
-        }
+        waiting.add(writer);
+        scheduleResume();
     }
 
     private void reportIfFull(ChunkWriter writer) {
         JournalState state = journal.state();
-        boolean open = state.kind() == JournalState.Kind.OPEN;
-        if (!open || writer.isLimited()) {
+        if (state.kind() != JournalState.Kind.OPEN) {
             loop.execute(() -> {
                 if (!writer.hasEnded()) {
-                    writer.listener.onJournalFull(open ? ResourceAlarmMonitor.DISK_SHARE_REASON : state.reason());
+                    writer.listener.onJournalFull(state.reason());
                 }
             });
         }
@@ -231,9 +212,7 @@ public final class LoopBodyStore implements BodyStore {
         for (ChunkWriter writer : List.copyOf(waiting)) {
             boolean hasTurn = served.add(writer.virtualHost())
                     || (resumed < WRITERS_PER_ROUND && !journal.isBacklogged());
-            if (writer.isLimited() && waiting.contains(writer)) {
-                await(writer);
-            } else if (hasTurn && waiting.contains(writer)) {
+            if (hasTurn && waiting.contains(writer)) {
                 if (!writer.writeBuffered()) {
                     return;
                 }

@@ -4,10 +4,8 @@ import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -15,22 +13,20 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.ObjLongConsumer;
 
 /**
  * During a memory alarm, marks the queues of one loop that exceed their share of the budget, which blocks their
- * producers. The {@link io.sluicemq.base.resource.SharingRule} decides the shares. Owned by that loop.
+ * producers. The shares add up to at most half the budget, so the marked queues hold the rest. Owned by that loop.
  *
- * <p>Credit and messages in flight can take a user beyond its limit. Every queue may therefore hold a working set
- * regardless of the rule, so that the user's other queues continue. The working sets add up to a quarter of what is free.
+ * <p>Shares shrink with the square of the free reserve. Each further queue that a client fills therefore gets less than
+ * the previous one, and the reserve remains available to queues that hold little.
  *
  * <p>Invariant: during an alarm, a scan follows every change in this loop's memory usage. Otherwise no queue is marked.
  */
 @LoopOwned
 public final class MemoryHolderTracker {
 
-    private static final int WORKING_SETS_DIVISOR = 4;
-    private static final int MAX_WORKING_SET_DIVISOR = 16;
+    private static final long MIN_SHARE_BYTES = 1024;
     private static final long MIN_TRANSACTION_SHARE_BYTES = 32L << 10;
     private static final long SCAN_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
     /** Keeps scanning to a small fraction of the loop's time, however many queues there are. */
@@ -46,7 +42,6 @@ public final class MemoryHolderTracker {
     private final MemoryBudget budget;
     private final Loop loop;
     private final Collection<Queue> queues;
-    private final MemorySamples samples;
     private final Runnable pageOut;
     private final Runnable reportUsage;
     /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
@@ -54,7 +49,6 @@ public final class MemoryHolderTracker {
 
     private Consumer<LargestHolders> sessionsInMemory = _ -> {};
     private Consumer<LargestHolders> sessionsOnDisk = _ -> {};
-    private Consumer<ObjLongConsumer<Holder>> sessionUsage = _ -> {};
     private int freeSteps = MemoryBudget.RESERVE_STEPS;
     private boolean stepsChanged;
     private long scannedShareBytes = Long.MAX_VALUE;
@@ -67,16 +61,13 @@ public final class MemoryHolderTracker {
         this.reportUsage = reportUsage;
         this.pageOut = pageOut;
         this.budget = budget;
-        this.samples = new MemorySamples(budget.sampled);
         this.loop = loop;
         this.scanTimer = new OneShotTimer(loop);
         this.queues = queues;
     }
 
-    /** Sets the actions that add this loop's sessions to the samples and reports. Call once, before the loop has work. */
-    public void sessions(Consumer<ObjLongConsumer<Holder>> usage, Consumer<LargestHolders> inMemory,
-            Consumer<LargestHolders> onDisk) {
-        sessionUsage = usage;
+    /** Sets the actions that add this loop's sessions to a report. Call once, before the loop has work. */
+    public void sessions(Consumer<LargestHolders> inMemory, Consumer<LargestHolders> onDisk) {
         sessionsInMemory = inMemory;
         sessionsOnDisk = onDisk;
     }
@@ -113,26 +104,21 @@ public final class MemoryHolderTracker {
             scannedShareBytes = Long.MAX_VALUE;
             deadLetteredBytes.keySet().forEach(queue -> queue.alarm().deadLetterTarget(null));
             deadLetteredBytes.clear();
-            markQueues();
-        } else if (alarm) {
-            updateFree();
+            markQueues(alarm ? shareBytes() : Long.MAX_VALUE);
         }
         onUsageChanged();
     }
 
     void onUsageChanged() {
         if (alarm && !scanTimer.isPending()) {
-            scanTimer.start(SCAN_DELAY_NANOS + SCAN_DELAY_NANOS_PER_QUEUE * Math.max(queues.size(), samples.size()),
-                    this::scan);
+            scanTimer.start(SCAN_DELAY_NANOS + SCAN_DELAY_NANOS_PER_QUEUE * queues.size(), this::scan);
         }
     }
 
     /** Marks a growing queue immediately, because a fast producer could use up the reserve before the next scan. */
     public void onEnqueued(Queue queue) {
-        if (alarm && !queue.isRemoved() && !queue.alarm().exceedsShare()
-                && queue.gauges().memoryBytes() > workingSetBytes()) {
-            samples.set(queue.holder(), queue.gauges().memoryBytes());
-            mark(queue, !fitsShare(queue));
+        if (alarm && !queue.isRemoved() && queue.gauges().memoryBytes() > shareBytes()) {
+            mark(queue, true);
         }
     }
 
@@ -141,7 +127,7 @@ public final class MemoryHolderTracker {
         if (alarm
                 && !source.isRemoved()
                 && target.alarm().exceedsShare()
-                && deadLetteredBytes.merge(source, bytes, Long::sum) > workingSetBytes()) {
+                && deadLetteredBytes.merge(source, bytes, Long::sum) > shareBytes()) {
             source.alarm().deadLetterTarget(target.alarm());
         }
     }
@@ -155,57 +141,21 @@ public final class MemoryHolderTracker {
         }
     }
 
-    private void markQueues() {
-        Map<Holder, Long> usage = alarm ? sample() : new HashMap<>();
-        samples.replace(usage);
-        if (alarm) {
-            updateFree();
-        }
-        long workingSet = workingSetBytes();
-        for (Queue queue : queues) {
-            mark(queue, usage.getOrDefault(queue.holder(), 0L) > workingSet && !fitsShare(queue));
-        }
-    }
-
-    private Map<Holder, Long> sample() {
-        Map<Holder, Long> usage = new HashMap<>();
-        ObjLongConsumer<Holder> add = (holder, bytes) -> {
-            if (bytes > 0) {
-                usage.merge(holder, bytes, Long::sum);
-            }
-        };
+    private void markQueues(long share) {
         for (Queue queue : queues) {
             // An empty queue may keep an allocated index, which no consumer could release.
             long held = queue.account().usedMessages() == 0 ? 0 : queue.gauges().memoryBytes();
-            add.accept(queue.holder(), held + queue.gauges().presettledBytes());
+            mark(queue, held + queue.gauges().presettledBytes() > share);
         }
-        sessionUsage.accept(add);
-        return usage;
-    }
-
-    private boolean fitsShare(Queue queue) {
-        return budget.sampled.share(queue.holder()).headroom() > 0;
-    }
-
-    private long freeBytes() {
-        return (budget.budgetBytes() - budget.limits().alarmBytes()) / MemoryBudget.RESERVE_STEPS * freeSteps;
-    }
-
-    private void updateFree() {
-        samples.setFree(freeBytes(), budget.budgetBytes() - freeBytes());
     }
 
     private void scan() {
-        markQueues();
-        boolean samplesChanged = samples.takeChanged();
-        if (samplesChanged) {
-            budget.onSamplesChanged(loop);
-        }
-        long share = workingSetBytes();
+        long share = shareBytes();
+        markQueues(share);
         if (share < scannedShareBytes) {
             loop.execute(pageOut);
         }
-        if (stepsChanged || (samplesChanged && budget.transactionBytes().sum() > MIN_TRANSACTION_SHARE_BYTES)) {
+        if (stepsChanged) {
             refreshSessions();
         }
         scannedShareBytes = share;
@@ -221,17 +171,17 @@ public final class MemoryHolderTracker {
         return scannedShareBytes / 2;
     }
 
-    /** The memory that each queue may hold during an alarm, whatever its user holds. */
-    private long workingSetBytes() {
-        int holders = Math.max(1, Math.max(queues.size(), samples.size()));
-        return Math.min(freeBytes() / MAX_WORKING_SET_DIVISOR,
-                budget.perLoop(freeBytes() / WORKING_SETS_DIVISOR) / holders);
+    /** The memory that one queue may hold during an alarm. */
+    private long shareBytes() {
+        long share = Math.min(
+                budget.limits().holderShareBytes(),
+                budget.perLoop(budget.limits().queueShareBytes()) / Math.max(1, queues.size()));
+        return Math.max(MIN_SHARE_BYTES, scaleToReserve(share));
     }
 
     /** The memory that one session's transactions may hold during an alarm. */
-    public long transactionShareBytes(Holder connection) {
-        return Math.max(Math.max(MIN_TRANSACTION_SHARE_BYTES, workingSetBytes()),
-                budget.sampled.share(connection).limit());
+    public long transactionShareBytes() {
+        return Math.max(MIN_TRANSACTION_SHARE_BYTES, scaleToReserve(budget.limits().holderShareBytes()));
     }
 
     long scaleToReserve(long bytes) {
@@ -247,9 +197,6 @@ public final class MemoryHolderTracker {
     private void mark(Queue queue, boolean exceeds) {
         if (queue.alarm().exceedsShare() != exceeds) {
             queue.alarm().exceedsShare(exceeds);
-            if (exceeds) {
-                budget.sampled.countDenial();
-            }
             refreshSessions();
         }
     }

@@ -7,7 +7,6 @@ import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.JournalSalvage;
-import io.sluicemq.store.RecordSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -42,11 +41,6 @@ final class OrphanCollector implements JournalReplayVisitor {
     OrphanCollector(JournalSalvage salvage, JournalReplayer replayer) {
         this.salvage = salvage;
         this.replayer = replayer;
-    }
-
-    @Override
-    public void begin(RecordSource records) {
-        replayer.begin(records);
     }
 
     @Override
@@ -117,7 +111,7 @@ final class OrphanCollector implements JournalReplayVisitor {
         replayer.moved(from, to, type, payload);
     }
 
-    static CommitRecord.Publish describe(long position, ByteBuffer payload) {
+    private static CommitRecord.Publish describe(long position, ByteBuffer payload) {
         long[] ids = new long[MessageRecord.queueCount(payload)];
         Arrays.setAll(ids, i -> MessageRecord.queueId(payload, i));
         return new CommitRecord.Publish(position, payload.remaining(), MessageRecord.priority(payload),

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.SelectorTooComplexException;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
@@ -19,7 +18,7 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
     /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
     public QueueOptions optionsWith(@Nullable Function<String, @Nullable MessageFilter> filters) {
         try {
-            return QueueOptions.parse(spec, host, SelectorTooComplexException.ignoredBy(filters));
+            return QueueOptions.parse(spec, host, filters);
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalArgumentException(
                     "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);

@@ -6,7 +6,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.broker.routing.Divert.Side;
 import java.util.ArrayList;
@@ -27,7 +26,6 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
     private final List<Divert> path = new ArrayList<>();
 
     private @Nullable Message message;
-    private @Nullable MessageProperties properties;
     private @Nullable Map<String, @Nullable Object> decoded;
     private boolean diverted;
     private boolean filtered;
@@ -89,7 +87,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         return missingTarget;
     }
 
-    /** Returns false if the targets of the latest message depend on more than its address. */
+    /** Returns false if the diverts of the latest message depend on more than its address. */
     public boolean isCacheable() {
         return !filtered;
     }
@@ -101,16 +99,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
      * @throws MatchingLimitException if the work exceeds {@link MessageFilter#MAX_COST}
      */
     public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, Message routed) {
-        route(table, rules, exchange, new MessageProperties(routed), false);
-    }
-
-    /** @param useIndex whether to omit queues whose selectors cannot match the message */
-    public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, MessageProperties content,
-            boolean useIndex) {
-        Message routed = content.message();
         message = routed;
-        properties = content;
-        targets.properties = useIndex ? content : null;
         targets.publishAddress = steps == null ? routed.address() : null;
         targets.admitsLateSubscribers = routed.scope() == AddressScope.RETAINED;
         diverted = false;
@@ -128,9 +117,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 routeWithDiverts(table, rules.diverts(), exchange, otherKeys);
             }
         } finally {
-            filtered |= targets.usedIndex;
             message = null;
-            properties = null;
             decoded = null;
             path.clear();
         }
@@ -149,7 +136,8 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             endStep("", name);
         }
         if (scope.includesMulticast() && !divert(table, diverts, name, Side.TOPIC)) {
-            table.routeToSubscriptions(name, targets);
+            targets.arriveBy(name);
+            table.subscriptionsOf(name).forEach(targets::add);
             endStep(TOPIC_EXCHANGE, name);
         }
     }
@@ -226,7 +214,8 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 endStep(exchange.name(), key);
                 if (named != null) {
                     // As for a producer, an exchange does not take the topic's messages from its subscribers.
-                    table.routeToSubscriptions(address, targets);
+                    targets.arriveBy(address);
+                    table.subscriptionsOf(address).forEach(targets::add);
                     endStep(TOPIC_EXCHANGE, address);
                 }
             }
@@ -238,8 +227,8 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             return true;
         }
         filtered = true;
-        targets.chargeSelector(filter.cost(requireNonNull(properties)));
-        return filter.matches(properties);
+        targets.charge(filter.cost(requireNonNull(message)));
+        return filter.matches(message);
     }
 
     /** Decodes the headers only if an exchange needs them. */
@@ -253,6 +242,6 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
 
     @Override
     public @Nullable Object property(String identifier) {
-        return requireNonNull(properties).get(identifier);
+        return requireNonNull(message).format().selectorValue(message, identifier);
     }
 }

@@ -28,10 +28,6 @@ final class ConsumerProxy implements ConsumerHandle {
         this.target = target;
     }
 
-    Queue queue() {
-        return proxy.queue();
-    }
-
     ConsumerSpec spec() {
         return consumer.spec();
     }

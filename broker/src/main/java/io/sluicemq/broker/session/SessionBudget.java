@@ -6,16 +6,16 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.WorkScheduler;
-import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Charges a session's state to connection memory, and its routing to the loop's matching work.
  *
- * <p>The connection is the holder, so one that leaks consumers is refused before the other connections of its user.
+ * <p>As its virtual host's share fills, the large holders are refused first (at seven eighths), then new connections
+ * (at fifteen sixteenths). A client that leaks consumers or connections thus leaves capacity for the others.
  */
 @LoopOwned
 final class SessionBudget implements ConnectionMemory {
@@ -24,6 +24,7 @@ final class SessionBudget implements ConnectionMemory {
 
     private static final long CONNECTION_BYTES = 6144;
     private static final long CONSUMER_BYTES = 512;
+    private static final long SMALL_HOLDER_BYTES = 64 * 1024;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
@@ -31,17 +32,12 @@ final class SessionBudget implements ConnectionMemory {
     private long usedBytes;
     private long fanOutCost;
     private boolean yielding;
-    private int yields;
     private boolean closed;
 
-    SessionBudget(SessionRegistry registry, SessionSpec spec, Share hostMemory) {
+    SessionBudget(SessionRegistry registry, SessionSpec spec, Share memory) {
         this.registry = registry;
         this.spec = spec;
-        this.memory = hostMemory.user(spec.user().id()).connection(spec.name());
-    }
-
-    Holder holder() {
-        return memory.holder();
+        this.memory = memory;
     }
 
     static long bytesOf(ConsumerSpec consumer) {
@@ -49,17 +45,12 @@ final class SessionBudget implements ConnectionMemory {
                 + HeapSizeEstimator.ofValue(consumer.arguments()) + HeapSizeEstimator.ofSelector(consumer.filter());
     }
 
-    /**
-     * Charges the connection itself; returns the error, or null. An operator's action is never refused. New connections
-     * stop at the user's limit, which leaves the capacity up to its ceiling for the consumers of those that exist.
-     */
+    /** Charges the connection itself; returns the error, or null. An operator's action is never refused. */
     @Nullable
     BrokerError open() {
-        if (spec.listener() instanceof ServerSession.AdminListener) {
-            return null;
-        }
-        Share user = memory.parent();
-        return user.fits(CONNECTION_BYTES) ? reserve(CONNECTION_BYTES) : refuse(user);
+        return spec.listener() instanceof ServerSession.AdminListener
+                ? null
+                : reserve(CONNECTION_BYTES, memory.limit() / 16);
     }
 
     /** Charges the client's properties, which the size of a handshake frame bounds. */
@@ -69,15 +60,16 @@ final class SessionBudget implements ConnectionMemory {
 
     @Override
     public @Nullable BrokerError reserve(long bytes) {
-        if (closed || memory.tryAcquire(bytes)) {
+        return reserve(bytes, usedBytes + bytes <= SMALL_HOLDER_BYTES ? 0 : memory.limit() / 8);
+    }
+
+    private @Nullable BrokerError reserve(long bytes, long headroom) {
+        if (closed || memory.tryAcquire(bytes, headroom)) {
             usedBytes += bytes;
             return null;
         }
-        return refuse(memory);
-    }
-
-    private BrokerError refuse(Share exhausted) {
-        return registry.context.metrics.overloaded(exhausted, "request by " + spec.name());
+        return registry.limitReached("bytes of connection memory", spec.user().name(), spec.virtualHost(),
+                memory.limit(), spec.name() + ", which holds " + usedBytes + " bytes,");
     }
 
     @Override
@@ -94,24 +86,11 @@ final class SessionBudget implements ConnectionMemory {
             return;
         }
         yielding = true;
-        beginYield();
+        spec.listener().onYield(true);
         registry.context.matching.defer(cost, () -> {
             yielding = false;
-            endYield();
-        });
-    }
-
-    /** Pauses the connection's input until the corresponding {@link #endYield}. */
-    void beginYield() {
-        if (yields++ == 0) {
-            spec.listener().onYield(true);
-        }
-    }
-
-    void endYield() {
-        if (--yields == 0) {
             spec.listener().onYield(false);
-        }
+        });
     }
 
     /** Charges a publish to several queues, whose work the size of a socket read does not bound. */

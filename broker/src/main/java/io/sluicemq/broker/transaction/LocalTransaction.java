@@ -5,13 +5,10 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Resource;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
@@ -19,8 +16,8 @@ import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.memory.InputBudget;
-import io.sluicemq.broker.queue.entry.UncommittedDeliveries;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,14 +41,14 @@ public final class LocalTransaction implements Transaction {
 
         AdmissionController admission();
 
-        /** Authorizes and routes a message; returns a {@link RoutingResult}, a pending result or a refusal. */
+        /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
         PublishResult route(Message message);
 
         SessionTransactions transactions();
 
         InputBudget.Account input();
 
-        Share share(Resource resource);
+        HostShares shares();
 
         /** Applies the resource alarms to a commit that waits for the journal. */
         void onCommitAwaitsJournal(RoutingResult route);
@@ -84,11 +81,7 @@ public final class LocalTransaction implements Transaction {
     final Owner session;
     final LoopContext here;
     private final TransactionIdleTimer idleTimer;
-    private final UncommittedDeliveries acknowledged;
     private TransactionBuffer uncommitted;
-
-    /** The latest publish if its route is not known yet, which a commit or rollback must follow. */
-    private @Nullable PendingPublishResult routing;
     /** Set if an XA branch takes over the admitted commit. */
     @Nullable
     Consumer<AdmittedTransaction> onAdmitted;
@@ -101,7 +94,6 @@ public final class LocalTransaction implements Transaction {
     public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
         this.here = here;
         this.session = session;
-        this.acknowledged = new UncommittedDeliveries(here.loop);
         this.uncommitted = new TransactionBuffer(session, here);
         this.idleTimer = new TransactionIdleTimer(session, here.loop, () -> {
             long millis = session.transactionTimeoutMillis();
@@ -126,35 +118,12 @@ public final class LocalTransaction implements Transaction {
             return PublishResult.DIRECT_REPLY;
         }
         PublishResult found = session.route(message);
-        TransactionBuffer buffer = uncommitted;
-        if (found instanceof PendingPublishResult pending) {
-            routing = pending;
-            pending.whenKnown(known -> {
-                routing = routing == pending ? null : routing;
-                add(buffer, message, known);
-            });
-        } else {
-            add(buffer, message, found);
+        if (found instanceof RoutingResult route && route.size() > 0) {
+            uncommitted.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
+        } else if (found == PublishResult.REQUEST) {
+            uncommitted.addReply(message);
         }
         return found;
-    }
-
-    private void add(TransactionBuffer buffer, Message message, PublishResult found) {
-        if (found instanceof RoutingResult route && route.size() > 0) {
-            buffer.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
-        } else if (found == PublishResult.REQUEST) {
-            buffer.addReply(message);
-        } else if (found == PendingPublishResult.CANCELLED) {
-            buffer.fail(new BrokerError.Unavailable("connection closed while a message was being routed"));
-        }
-    }
-
-    private void afterRouting(Runnable action) {
-        if (routing == null) {
-            action.run();
-        } else {
-            routing.whenKnown(_ -> action.run());
-        }
     }
 
     @Override
@@ -192,12 +161,6 @@ public final class LocalTransaction implements Transaction {
     public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
         markActive();
         settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
-        deliveries.forEach(acknowledged::add);
-    }
-
-    @Override
-    public void expectSettlement(Delivery delivery) {
-        acknowledged.add(delivery);
     }
 
     TransactionBuffer uncommitted() {
@@ -206,7 +169,6 @@ public final class LocalTransaction implements Transaction {
 
     private TransactionBuffer reset() {
         idleTimer.stop();
-        acknowledged.clear();
         TransactionBuffer ended = uncommitted;
         uncommitted = new TransactionBuffer(session, here);
         settlements = new ArrayList<>();
@@ -215,20 +177,18 @@ public final class LocalTransaction implements Transaction {
 
     @Override
     public void rollback() {
-        afterRouting(reset()::discard);
+        reset().discard();
     }
 
     @Override
     public void commit(Callback<@Nullable Void> callback) {
         List<PendingSettlement> acks = settlements;
         TransactionBuffer buffer = reset();
-        afterRouting(() -> {
-            if (buffer.failure() instanceof BrokerError failure) {
-                callback.onFailure(failure);
-            } else {
-                CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
-            }
-        });
+        if (buffer.failure() instanceof BrokerError failure) {
+            callback.onFailure(failure);
+        } else {
+            CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
+        }
     }
 
     /**

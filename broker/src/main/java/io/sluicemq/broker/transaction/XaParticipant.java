@@ -11,7 +11,6 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.queue.PreparedMessages;
 import io.sluicemq.broker.queue.Queue;
@@ -87,7 +86,7 @@ final class XaParticipant {
             return;
         }
         transaction.markActive();
-        if (!tryChargeWork(memory().limit() / 2)) {
+        if (!tryChargeWork(session.registry.memory.limit(session.user) / 2)) {
             transaction.uncommitted().pageOutAll();
             // A large transaction has its own limit, and can still commit in one phase.
             if (!tryChargeWork(0) && !TransactionBuffer.isLarge(uncommittedBytes())) {
@@ -119,17 +118,13 @@ final class XaParticipant {
         setJournalBytes(transaction.uncommitted().journalBytes());
         long bytes = uncommittedBytes() - workBytes;
         if (bytes <= 0) {
-            memory().acquire(bytes);
-        } else if ((headroom > 0 && bytes > memory().headroom() - headroom) || !memory().tryAcquire(bytes)) {
+            session.registry.memory.acquire(session.user, bytes);
+        } else if (!session.registry.memory.tryAcquire(session.user, bytes, headroom)) {
             return false;
         }
         session.here.counters.add(Counter.XA_BYTES, bytes);
         workBytes += bytes;
         return true;
-    }
-
-    private Share memory() {
-        return session.registry.memory.user(session.user);
     }
 
     private void abortAtLimit() {
@@ -140,14 +135,14 @@ final class XaParticipant {
 
     private void adjustMemory(long bytes) {
         if (bytes != 0) {
-            memory().acquire(bytes);
+            session.registry.memory.acquire(session.user, bytes);
             session.here.counters.add(Counter.XA_BYTES, bytes);
         }
     }
 
     private void setJournalBytes(long bytes) {
         if (bytes != journalBytes) {
-            session.registry.journalBytes.user(session.user).acquire(bytes - journalBytes);
+            session.registry.journalBytes.acquire(session.user, bytes - journalBytes);
             journalBytes = bytes;
         }
     }

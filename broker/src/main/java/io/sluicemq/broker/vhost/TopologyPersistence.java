@@ -2,7 +2,6 @@ package io.sluicemq.broker.vhost;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.base.LoopOwned;
@@ -20,7 +19,6 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import io.sluicemq.broker.vhost.TopologyBudget.Named;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -49,8 +47,7 @@ public final class TopologyPersistence {
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
-                records.add(ExchangeDeclared.of(host.name(), exchange.spec().toDeclaration(),
-                        writer.budget.userOf(new Named(Kind.EXCHANGE, exchange.name()))));
+                records.add(ExchangeDeclared.of(host.name(), exchange.spec().toDeclaration()));
             }
         }
         for (QueueProxy proxy : table.queues()) {
@@ -65,7 +62,7 @@ public final class TopologyPersistence {
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             for (Binding binding : exchange.bindings()) {
                 if (TopologyWriter.isDurable(table, binding)) {
-                    records.add(Bound.of(host.name(), binding.toSpec(), writer.budget.userOf(binding)));
+                    records.add(Bound.of(host.name(), binding.toSpec()));
                 }
             }
         }
@@ -90,8 +87,7 @@ public final class TopologyPersistence {
                 table = applied.table();
                 exchanges++;
                 host.updateExchangeAccount(each.name());
-                writer.budget.restore(new Named(Kind.EXCHANGE, each.name()), each.declaredBy(),
-                        HeapSizeEstimator.ofExchange(spec));
+                writer.budget.restore(HeapSizeEstimator.ofExchange(spec));
             }
         }
         table = writer.addresses().restore(host.withPolicies(table), recovered);
@@ -104,8 +100,7 @@ public final class TopologyPersistence {
                 table = applied.table();
                 restored.add(proxy);
                 host.usage().queues().acquire();
-                writer.budget.restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
-                        TopologyBudget.bytesOf(queue.spec(), queue.options()));
+                writer.budget.restore(TopologyBudget.bytesOf(queue.spec(), queue.options()));
                 if (each.declaredBy() != null) {
                     host.queuesByUser().acquire(each.declaredBy());
                 }
@@ -118,7 +113,7 @@ public final class TopologyPersistence {
             if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;
-                writer.budget.restore(binding, each.declaredBy(), TopologyBudget.bytesOf(binding, table));
+                writer.budget.restore(TopologyBudget.bytesOf(binding, table));
             }
         }
         published.publish(table);

@@ -33,6 +33,7 @@ class MessageMemoryLimitsTest {
         MessageMemoryLimits limits = limits();
         assertThat(limits.residentBytes() + limits.bufferedInputBytes() + limits.journalReadBytes()
                 + limits.residentTransactionBytes()).isLessThan(limits.resumeBytes());
+        assertThat(limits.queueShareBytes() + limits.bufferedInputBytes()).isLessThan(limits.resumeBytes());
     }
 
     @Test

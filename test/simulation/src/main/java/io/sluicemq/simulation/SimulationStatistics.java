@@ -19,7 +19,6 @@ final class SimulationStatistics {
     private long heldFor;
     private long pagedUnacked;
     private long deadLetterBacklogs;
-    private long indexBlocks;
 
     void limitsChanged(long times) {
         limitChanges += times;
@@ -87,21 +86,12 @@ final class SimulationStatistics {
         return deadLetterBacklogs;
     }
 
-    void crashedWithIndexBlocks(long blocks) {
-        indexBlocks += blocks;
-    }
-
-    long indexBlocksAtCrashes() {
-        return indexBlocks;
-    }
-
     void ran() {
         runs++;
     }
 
     void add(SimulationStatistics other) {
         runs += other.runs;
-        indexBlocks += other.indexBlocks;
         limitChanges += other.limitChanges;
         waited += other.waited;
         granted += other.granted;
@@ -126,8 +116,7 @@ final class SimulationStatistics {
                 + deadLetterCount
                 + " blocked dead-lettering, " + backingOff + " backing off, " + creditWaited + " links without credit, "
                 + creditHeld + " credits, " + heldFor + " queues blocked by a slow consumer; " + idleLooks
-                + " account comparisons; " + disconnects + " slow consumers disconnected; " + indexBlocks
-                + " index blocks at crashes";
+                + " account comparisons; " + disconnects + " slow consumers disconnected";
     }
 
     long blockedLinkSamples() {

@@ -20,11 +20,9 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = 1)
     void shouldKeepItsGuaranteesUnderAnySchedule(long first) {
-        SimulationStatistics statistics = new SimulationStatistics();
         for (long seed = first; seed < first + SimulationSeeds.scaled(20); seed++) {
-            statistics.add(run(seed, false));
+            run(seed, false);
         }
-        assertThat(statistics.indexBlocksAtCrashes()).isPositive();
     }
 
     @ParameterizedTest

@@ -84,7 +84,7 @@ class TopologyFloodTest {
                 flood.send(definition(kind, "n" + i));
             }
 
-            assertThat(flood.channelCloseCode(1)).isEqualTo(506);
+            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
             assertThat(broker.liveHeapBytes() - before).isBetween(BUDGET_BYTES / 10, BUDGET_BYTES);
             bystander.send(exclusiveQueue("own", none -> {}));
             assertThat(bystander.depth(1, "own")).isZero();
@@ -97,18 +97,17 @@ class TopologyFloodTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"aa, 7500, b", "aa, 7500, b%", "a_, 60, b%"}) // the last selector is evaluated in a later turn
-    void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, int count, String end)
-            throws IOException {
+    @CsvSource({"aa, b, 1", "aa, b%, 1", "a_, b%, 2"}) // the last selector exceeds the work limit, which keeps both
+    void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, String end, int kept) throws IOException {
         try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port())) {
-            String selector = "s LIKE '%" + unit.repeat(count) + end + "'";
+            String selector = "s LIKE '%" + unit.repeat(7500) + end + "'";
             peer.send(exclusiveQueue("q", table -> table.field("x-filter", selector)),
                     RawFrames.confirmSelect(1, true));
             for (String last : List.of("a", "b")) {
                 peer.send(publishWithHeaders("", "q", table -> table.field("s", "a".repeat(100_000) + last)));
                 peer.expect(1, 60, 80);
             }
-            assertThat(peer.depth(1, "q")).isOne();
+            await().atMost(TIMEOUT).until(() -> peer.depth(1, "q") == kept);
         }
     }
 
@@ -156,7 +155,7 @@ class TopologyFloodTest {
                 flood.send(RawFrames.consume(
                         1, "q", "c" + i, table -> table.field("a", "x".repeat(100_000)), false, false, false, true));
             }
-            assertThat(flood.channelCloseCode(1)).isEqualTo(506);
+            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
         }
     }
 

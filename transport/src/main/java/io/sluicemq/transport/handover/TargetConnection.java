@@ -14,7 +14,6 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.shard.ShardDirectory.Location;
 import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
@@ -31,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * then presents the client's own name and address to the protocol. It never passes to a third shard.
  */
 @LoopOwned
-final class TargetConnection extends ShardConnection implements HandoverService.RelayEnd, StagedOutput {
+final class TargetConnection extends ShardConnection implements HandoverService.RelayEnd {
 
     private enum Step {
         HEADER,
@@ -60,8 +59,7 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     TargetConnection(HandoverService service, TransportConnection socket) {
         super(service, socket);
-        timeout = loop().scheduleTimeout(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS),
-                this::onHandshakeAborted);
+        timeout = loop().schedule(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS), this::onHandshakeAborted);
     }
 
     // ---- the handshake between the shards
@@ -260,11 +258,9 @@ final class TargetConnection extends ShardConnection implements HandoverService.
             return Unpooled.buffer(0); // the entry shard has already sent these frames
         } else if (!preservesFrames) {
             return socket.out();
-        }
-        socket.beforeStaging(this);
-        if (frame == null) {
+        } else if (frame == null) {
             frame = ByteBufAllocator.DEFAULT.heapBuffer();
-            loop().atIterationEnd(this::flushStaged);
+            loop().atIterationEnd(this::flushFrame);
         } else {
             send(frame);
         }
@@ -281,25 +277,18 @@ final class TargetConnection extends ShardConnection implements HandoverService.
         bytes.clear();
     }
 
-    @Override
-    public @Nullable ByteBuf stagedBytes() {
-        return frame;
-    }
-
-    @Override
-    public void flushStaged() {
+    private void flushFrame() {
         if (frame != null) {
-            ByteBuf last = frame;
+            send(frame);
+            frame.release();
             frame = null;
-            send(last);
-            last.release();
         }
     }
 
     @Override
     public void close() {
         reject("it cannot continue the client's handshake");
-        flushStaged();
+        flushFrame();
         super.close();
     }
 

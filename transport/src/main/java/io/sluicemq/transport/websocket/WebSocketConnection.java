@@ -8,7 +8,6 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.transport.LayeredConnection;
 import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * is text if it is valid UTF-8, because browsers close the socket on invalid text and old clients read only text.
  */
 @LoopOwned
-final class WebSocketConnection implements LayeredConnection, StagedOutput {
+final class WebSocketConnection implements LayeredConnection {
 
     // The first byte of a frame (RFC 6455 §5.2).
     static final int FINAL = 0x80;
@@ -102,28 +101,20 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
 
     @Override
     public ByteBuf out() {
-        socket.beforeStaging(this);
         if (out == null) {
             out = ByteBufAllocator.DEFAULT.heapBuffer();
-            loop().atIterationEnd(this::flushStaged);
+            loop().atIterationEnd(this::flush);
         } else if (textFrames || out.readableBytes() >= MESSAGE_BYTES) {
             send(out);
         }
         return out;
     }
 
-    @Override
-    public @Nullable ByteBuf stagedBytes() {
-        return out;
-    }
-
-    @Override
-    public void flushStaged() {
+    private void flush() {
         if (out != null) {
-            ByteBuf last = out;
+            send(out);
+            out.release();
             out = null;
-            send(last);
-            last.release();
             if (!closed) {
                 socket.out(); // the protocol expects a flush even if it has written nothing
             }
@@ -160,7 +151,7 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
 
     void close(int status) {
         if (!closed) {
-            flushStaged();
+            flush();
             writeFrame(FINAL | CLOSE, Unpooled.copyShort(status));
             closed = true;
             socket.close();
@@ -175,6 +166,11 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
 
     void onClosed() {
         closed = true;
+    }
+
+    @Override
+    public void limitOutput(int bytes) {
+        socket.limitOutput(bytes);
     }
 
     @Override

@@ -101,10 +101,6 @@ final class CreditAccountSet {
         return found;
     }
 
-    RoutingResult route() {
-        return route;
-    }
-
     boolean isEmpty() {
         return accounts.length == 0;
     }

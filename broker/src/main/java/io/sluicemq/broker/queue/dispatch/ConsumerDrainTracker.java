@@ -12,7 +12,7 @@ final class ConsumerDrainTracker {
 
     /** See {@link Dispatcher#isDrained}; {@code limitChanges} is the consumer's count when the drain began. */
     private record DrainRequest(QueueConsumer consumer, int limitChanges, long pageInTarget, long[] ends,
-            long endedPauses, Runnable callback) {}
+            Runnable callback) {}
 
     private final Dispatcher dispatcher;
     private final List<DrainRequest> requests = new ArrayList<>(0);
@@ -22,14 +22,13 @@ final class ConsumerDrainTracker {
     }
 
     void add(QueueConsumer consumer, long pageInTarget, long[] ends, Runnable callback) {
-        requests.add(new DrainRequest(consumer, consumer.limitChanges(), pageInTarget, ends, dispatcher.endedPauses(),
-                callback));
+        requests.add(new DrainRequest(consumer, consumer.limitChanges(), pageInTarget, ends, callback));
     }
 
     void check() {
         for (int i = 0; i < requests.size(); i++) {
             DrainRequest drain = requests.get(i);
-            if (isComplete(drain)) {
+            if (dispatcher.isDrained(drain.consumer, drain.pageInTarget, drain.ends)) {
                 requests.remove(i);
                 drain.consumer.limitToDelivered(drain.limitChanges);
                 drain.callback.run();
@@ -37,12 +36,5 @@ final class ConsumerDrainTracker {
                 i = -1;
             }
         }
-    }
-
-    /** Under a dispatch rate, a drain ends with the next delivery. A client would time out before all its credit is used. */
-    private boolean isComplete(DrainRequest drain) {
-        return dispatcher.awaitsRate(drain.consumer)
-                ? dispatcher.endedPauses() > drain.endedPauses
-                : dispatcher.isDrained(drain.consumer, drain.pageInTarget, drain.ends);
     }
 }

@@ -80,9 +80,6 @@ public final class PendingMessages {
         if (expiresAtMillis != QueueEntry.NEVER) {
             expiring--;
         }
-        if (queue.ready.size() == 0) {
-            queue.search.clear();
-        }
         queue.counters().add(Counter.READY_MESSAGES, -1);
         queue.onDemandChanged();
         if (queue.ready.size() == 0 && queue.account().hasWaiters()) {
@@ -92,7 +89,6 @@ public final class PendingMessages {
     }
 
     public void onPurged() {
-        queue.search.clear();
         bodyBytes = 0;
         expiring = 0;
         queue.onDemandChanged();

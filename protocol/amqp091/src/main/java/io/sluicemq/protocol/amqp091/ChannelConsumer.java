@@ -150,11 +150,6 @@ final class ChannelConsumer implements ConsumerTarget {
     }
 
     @Override
-    public void onUnacknowledgedLimit(String reason) {
-        consumeHandler.onUnacknowledgedLimit(reason);
-    }
-
-    @Override
     public void onAckTimeout(String reason) {
         consumeHandler.onAckTimeout(reason);
     }

@@ -60,7 +60,6 @@ final class CoreTransaction implements TransactionalPublisher {
             return;
         }
         acks.add(delivery);
-        work().expectSettlement(delivery);
         if (includesSends()) {
             work().markActive();
         }

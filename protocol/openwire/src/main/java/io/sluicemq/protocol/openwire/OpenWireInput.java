@@ -119,10 +119,6 @@ final class OpenWireInput implements BodyAssembler.Listener {
         missingBytes = contentBytes;
         if (refusal == null && denied == null) {
             body.begin(contentBytes);
-            if (contentBytes > BodyStore.THRESHOLD_BYTES) {
-                connection.dispatcher().destinations()
-                        .beforeBody(located.destination(), located.isPersistent(), contentBytes);
-            }
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,11 +27,14 @@ class PasswordGuessingTest {
     @TempDir
     private Path directory;
 
+    private static final int MAX_FAILURES = 6;
+
     private SecuredBroker broker;
     private final LogCapture log = new LogCapture();
 
-    private void start(int maxFailures) {
-        broker = new SecuredBroker(directory, "limits: {max-login-failures: " + maxFailures + "}");
+    @BeforeEach
+    void start() {
+        broker = new SecuredBroker(directory, "limits: {max-login-failures: " + MAX_FAILURES + "}");
         broker.grant("#", "#", "#");
     }
 
@@ -42,15 +46,18 @@ class PasswordGuessingTest {
 
     /** The limit is low so that no failure expires during the test, even on a slow machine. */
     @Test
-    void shouldThrottleAttackerButNotOtherUsersOfItsAddress() throws Exception {
-        start(1);
-        assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN, "guess").newConnection())
-                .isInstanceOf(AuthenticationFailureException.class);
+    void shouldThrottleAttackerButNotKnownClient() throws Exception {
+        broker.rabbit(SecuredBroker.BOSS).close();
+        for (int i = 0; i < MAX_FAILURES; i++) {
+            String guess = "guess" + i;
+            assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN, guess).newConnection())
+                    .isInstanceOf(AuthenticationFailureException.class);
+        }
         assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN)).as("even the correct password fails")
                 .isInstanceOf(AuthenticationFailureException.class);
         assertThatThrownBy(() -> broker.jms(SecuredBroker.ANN)).isInstanceOf(JMSSecurityException.class);
-        try (Connection other = broker.rabbit(SecuredBroker.BOSS)) {
-            assertThat(other.isOpen()).isTrue();
+        try (Connection known = broker.rabbit(SecuredBroker.BOSS)) {
+            assertThat(known.isOpen()).isTrue();
         }
         assertThat(log.messages(Level.WARN)).anySatisfy(
                 line -> assertThat(line).contains("Login refused for user 'ann' from 127.0.0.1:")
@@ -59,7 +66,6 @@ class PasswordGuessingTest {
 
     @Test
     void shouldNeverRevealPassword() throws Exception {
-        start(6);
         String secret = "s3cr3t-w0rd";
         for (String user : List.of(SecuredBroker.ANN, "nobody", "\u0007odd\nname")) {
             assertThatThrownBy(() -> broker.rabbit(user, secret).newConnection()).hasMessageNotContaining(secret);

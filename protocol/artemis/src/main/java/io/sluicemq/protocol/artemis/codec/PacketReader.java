@@ -169,11 +169,7 @@ public final class PacketReader {
     public Map<String, @Nullable Object> properties() {
         Map<String, @Nullable Object> properties = new LinkedHashMap<>();
         for (int left = propertyCount(); left > 0; left--) {
-            String name = simpleString();
-            Object decoded = value(false);
-            if (!properties.containsKey(name)) { // a lookup also finds the first of several
-                properties.put(name, decoded);
-            }
+            properties.put(simpleString(), value(false));
         }
         return properties;
     }

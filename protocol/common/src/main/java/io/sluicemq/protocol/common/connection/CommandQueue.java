@@ -73,19 +73,12 @@ public final class CommandQueue<C> {
             return;
         }
         draining = true;
-        if (!queued.isEmpty()) {
-            connection.turns().run(this::processQueued);
+        while (canProcess() && !queued.isEmpty()) {
+            handler.process(dequeue());
         }
         draining = false;
         connection.inbound().onBatchProcessed();
         connection.continueClose();
-    }
-
-    private void processQueued() {
-        while (canProcess() && !queued.isEmpty()) {
-            handler.process(dequeue());
-            connection.turns().check();
-        }
     }
 
     private boolean canProcess() {

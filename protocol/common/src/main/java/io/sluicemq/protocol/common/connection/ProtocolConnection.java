@@ -54,9 +54,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     private static final int MAX_EXCUSED_WAITS = 4;
 
-    /** The estimated heap of an established TLS session with its ciphers. */
-    private static final int TLS_SESSION_BYTES = 10 << 10;
-
     private final TransportConnection transport;
     private final Loop loop;
     private final ConnectionLogger log;
@@ -66,7 +63,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private final InboundFlowControl inbound;
     private final ParkedPublishLimiter parkedPublishes;
     private final OutputScheduler output;
-    private final ConnectionTurns turns;
     private final DeferredSettlementQueue lateSettlements;
     private final FramedOutput framed;
     private final ConnectionReport report = new ConnectionReport();
@@ -105,11 +101,10 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.inbound = new InboundFlowControl(this, pauses);
         this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
         this.output = new OutputScheduler(transport);
-        this.turns = new ConnectionTurns(this);
         this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
         this.handshakeDeadline = loop.nanoTime() + limits.handshakeTimeout().toNanos();
-        this.timeout = loop.scheduleTimeout(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
+        this.timeout = loop.schedule(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
 
     // ---- implemented by the protocol
@@ -189,13 +184,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return () -> {
             if (phase == Phase.HANDSHAKE) {
                 handshakeDeadline = loop.nanoTime() + remaining;
-                timeout = loop.scheduleTimeout(remaining, this::onHandshakeTimeout);
+                timeout = loop.schedule(remaining, this::onHandshakeTimeout);
             }
         };
     }
 
     protected void onHandshakeTimeout() {
-        if (mayLogInLater()) {
+        if (mayLogInLater() && transport.deferLogin()) {
             loginDeferred = true;
             return;
         }
@@ -245,10 +240,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return output;
     }
 
-    public final ConnectionTurns turns() {
-        return turns;
-    }
-
     public final ConnectionReport report() {
         return report;
     }
@@ -296,12 +287,10 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             connected.close(Callback.always(() -> {}));
             return false;
         }
-        transport.authenticated();
-        if (transport.entryPoint().tls()) {
-            connected.connectionMemory().adjust(TLS_SESSION_BYTES);
+        if (loginDeferred) {
+            transport.authenticated();
         }
         session = connected;
-        turns.open(connected.loopTime());
         timeout.cancel();
         phase = Phase.RUNNING;
         log.onOpened();
@@ -339,7 +328,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void input(ByteBuf in) {
         idle.onRead();
-        turns.run(() -> transport.onCommandsRead(canRead() ? decode(in) : 0));
+        transport.onCommandsRead(canRead() ? decode(in) : 0);
         if (phase == Phase.CLOSED) {
             in.skipBytes(in.readableBytes());
         }
@@ -365,9 +354,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
     }
 
-    /** Returns whether the next frame may be processed. It pauses reading if the connection has used up its turn. */
     public final boolean canRead() {
-        turns.check();
         return !pauses.any() && phase != Phase.CLOSED;
     }
 
@@ -390,7 +377,12 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     @Override
     public final void onYield(boolean yielding) {
-        turns.onMatchingWaitChanged(yielding);
+        if (yielding) {
+            pauses.add(WaitReason.YIELDING);
+        } else {
+            pauses.remove(WaitReason.YIELDING);
+            resumeChannels();
+        }
     }
 
     protected void resumeChannels() {
@@ -502,7 +494,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void awaitCloseResponse() {
         if (phase != Phase.CLOSED) {
             enter(Phase.CLOSING_BY_BROKER);
-            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
             pauses.end(true);
             parkedPublishes.end();
             release();
@@ -558,7 +550,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
     public final void continueClose() {
         if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()
-                && !pauses.has(WaitReason.JOURNAL_CAPACITY) && !pauses.has(WaitReason.YIELDING)) {
+                && !pauses.has(WaitReason.JOURNAL_CAPACITY)) {
             release();
         }
     }
@@ -574,7 +566,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void close() {
         markClosed();
         if (framed.isHeld()) {
-            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
         } else {
             transport.close();
         }
@@ -587,7 +579,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         markClosed();
         if (framed.isHeld()) {
             successor = next;
-            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
         } else {
             next.run();
         }

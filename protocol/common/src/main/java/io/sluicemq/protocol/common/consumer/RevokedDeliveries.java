@@ -8,8 +8,7 @@ import java.util.TreeMap;
  * The deliveries revoked by a timeout or by the end of their consumer link. The client may still acknowledge them,
  * and a transaction that does so must not commit.
  *
- * <p>Invariant: ranges neither overlap nor touch. Beyond {@link #MAX_RANGES}, the lowest two are merged, so a
- * transaction may fail needlessly, but never commits a revoked delivery.
+ * <p>Invariant: ranges neither overlap nor touch. Beyond {@link #MAX_RANGES}, the lowest range is evicted.
  */
 @LoopOwned
 public final class RevokedDeliveries {
@@ -36,7 +35,7 @@ public final class RevokedDeliveries {
         Long last = ranges.remove(number + 1);
         ranges.put(first, last == null ? number : last);
         if (ranges.size() > MAX_RANGES) {
-            ranges.put(ranges.pollFirstEntry().getKey(), ranges.pollFirstEntry().getValue());
+            ranges.pollFirstEntry();
         }
     }
 

@@ -59,11 +59,7 @@ public final class PrimitiveCodec {
     private Map<String, @Nullable Object> readMap(int depth) {
         Map<String, @Nullable Object> map = new LinkedHashMap<>();
         for (int left = in.int32(); left > 0; left--) {
-            String name = in.utf(in.uint16());
-            Object decoded = read(depth + 1);
-            if (!map.containsKey(name)) { // a lookup also finds the first of several
-                map.put(name, decoded);
-            }
+            map.put(in.utf(in.uint16()), read(depth + 1));
         }
         return map;
     }

@@ -78,11 +78,6 @@ public final class OpenWireMessageFormat extends JmsMessageFormat<OpenWireHeader
     }
 
     @Override
-    protected Map<String, @Nullable Object> allApplicationHeaders(OpenWireHeader header) {
-        return header.properties();
-    }
-
-    @Override
     protected PortableMessage convert(Message message, OpenWireHeader header, Map<Property, Object> properties) {
         return OpenWireConverter.toPortable(message, header, properties);
     }
