@@ -171,14 +171,14 @@ groups:
             The heap is probably too small; compare jvm_memory_used_bytes with jvm_memory_max_bytes. Increase it or
             lower message-memory.
       - alert: SluiceMQFileDescriptorsLow
-        expr: process_open_fds > 0.8 * process_max_fds
+        expr: process_open_fds > 0.6 * process_max_fds
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, over 80 % of the limit"
+          summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, over 60 % of the limit"
           runbook: >-
-            At the limit the broker cannot accept connections. Raise it (LimitNOFILE in systemd) or look for a
+            The largest user is refused at about 70 %. Raise the limit (LimitNOFILE in systemd) or look for a
             connection leak (sluicemq_connections).
   - name: sluicemq-broker
     rules:
@@ -240,7 +240,7 @@ groups:
         annotations:
           summary: "Listener {{ $labels.listener }} refused {{ $value | humanize }} connections in ten minutes"
           runbook: >-
-            The broker reached limits.max-connections or limits.max-unauthenticated-connections. Raise the limit, or
+            The broker reached limits.max-connections. Raise the limit, or
             look for a client that opens a connection per message (sluicemq_listener_accepted_total).
       - alert: SluiceMQLinkDown
         expr: sluicemq_link_connections == 0

@@ -62,6 +62,7 @@ final class SpringAmqpChecks {
         check("confirms, returns and nacks", this::confirms);
         check("request/reply: direct reply-to, temporary queue, asynchronous", this::requestReply);
         check("dead-lettering of rejected and expired messages", this::deadLettering);
+        check("four threads send beside one whose queue is full", this::fullQueue);
         connections.destroy();
     }
 
@@ -231,5 +232,29 @@ final class SpringAmqpChecks {
                     .map(death -> death.get("queue") + " " + death.get("reason") + " " + death.get("count"))
                     .containsExactly("work.wait expired 2", "work rejected 2");
         }
+    }
+
+    /** The template's pool hands each channel to any thread, so a stopped channel would stop them all. */
+    private void fullQueue() {
+        declare(QueueBuilder.durable("pool.full").withArgument("x-qpid-capacity", 10_000));
+        declare(QueueBuilder.durable("pool.free"));
+        var pooling = new CachingConnectionFactory(broker.getHost(), broker.getPort());
+        var shared = new RabbitTemplate(pooling);
+        for (int thread = 0; thread < 5; thread++) {
+            String queue = thread == 0 ? "pool.full" : "pool.free";
+            Thread.ofPlatform().daemon().start(() -> {
+                for (int i = 0; i < 2_000; i++) {
+                    shared.convertAndSend(queue, new byte[1_000]);
+                }
+            });
+        }
+        await().until(() -> admin.getQueueInfo("pool.free").getMessageCount() == 8_000);
+        assertThat(admin.getQueueInfo("pool.full").getMessageCount()).isLessThan(10);
+        BlockingQueue<Message> received = new LinkedBlockingQueue<>();
+        var container = new DirectMessageListenerContainer(connections);
+        listen(container, "pool.full", received::add);
+        await().until(() -> received.size() == 2_000);
+        container.destroy();
+        pooling.destroy();
     }
 }

@@ -16,12 +16,14 @@ storage:
   #sync: always
   # With `sync: interval`, the maximum time between syncs, and so the writes at risk on power failure.
   #sync-interval: 200ms
-  # Minimum free disk space. Below it producers are blocked; consumers are never blocked.
+  # Minimum free disk space. Below it producers are blocked; consumers are never blocked. The default is at
+  # most a sixteenth of the file system.
   #disk-free-limit: 64MiB
   # Maximum usage of the data directory's file system, by any program. It raises `disk-free-limit` to the
   # remaining share of the size that the file system has at startup.
   #max-disk-usage: 100%
-  # Size of a journal segment file. Disk space is reclaimed one segment at a time.
+  # Size of a journal segment file. Disk space is reclaimed one segment at a time, so the default is at most
+  # 1/128 of the file system or of `max-size`, but at least 1MiB.
   #segment-size: 64MiB
   # Maximum total size of the journal segments. At the limit producers are blocked, as on a full disk. Must
   # fit four segments. A message that does not fit beside three segments is rejected.
@@ -73,7 +75,8 @@ http:
   #host: "127.0.0.1"
   # TCP port to listen on. 0 picks a free port.
   #port: 15672
-  # Maximum open connections. Further connections wait to be accepted.
+  # Maximum open connections, limited to an eighth of the available file descriptors. Further connections
+  # wait, and replace idle ones.
   #max-connections: 256
   # Maximum size of a request body, such as a published message.
   #max-request-size: 8MiB
@@ -166,6 +169,10 @@ users:
     #max-queues: none
     # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
+    # Maximum messages per second that the user publishes, over all connections.
+    #max-publish-rate: none
+    # Maximum bytes of headers and bodies per second that the user publishes, over all connections.
+    #max-publish-byte-rate: none
 
 # [Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.
 groups:
@@ -209,6 +216,10 @@ groups:
     #max-queues: none
     # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
     #max-message-size: none
+    # Maximum messages per second that the user publishes, over all connections.
+    #max-publish-rate: none
+    # Maximum bytes of headers and bodies per second that the user publishes, over all connections.
+    #max-publish-byte-rate: none
 
 # File of users managed by `sluicemq user`, with salted password hashes. If unset, `users.yaml` in the data
 # directory is used if it exists.
@@ -292,16 +303,18 @@ groups:
 
 # Broker-wide resource limits.
 limits:
-  # Maximum open connections per listener. Further connections are closed immediately.
-  #max-connections: 65536
-  # Maximum connections per listener that have not logged in. Further connections are closed immediately.
+  # Maximum open connections per listener. Further connections are closed immediately. By default, each user
+  # reaches its share of file descriptors or connection memory first.
+  #max-connections: 1000000
+  # Maximum connections of all listeners that have not logged in. Further connections wait, and replace idle
+  # ones.
   #max-unauthenticated-connections: 4096
   # Maximum time for a new connection to log in and open a virtual host. OpenWire and Core connections may
-  # wait longer, up to half of `max-unauthenticated-connections`.
+  # wait longer, until a new connection needs their place.
   #handshake-timeout: 10s
-  # Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,
-  # only users who have logged in from that address before are accepted. After ten times as many failures for
-  # one user name, its logins are delayed by a second.
+  # Failed logins allowed per user name and client address (IPv6: per /64), as a burst and then per minute. An
+  # address with as many failing names, or five times as many failures, admits only users who have logged in
+  # from it before. After ten times as many failures for one user name, its logins are delayed by a second.
   #max-login-failures: 20
   # Maximum channels (AMQP 1.0: sessions) per connection. Clients may negotiate fewer.
   #channel-max: 2047
@@ -488,6 +501,12 @@ address-settings:
     # traffic, and otherwise reject the producer's further blocked publishes. Defaults to `pause` if no
     # matching entry sets it.
     #uncooperative-producers: pause
+    # Maximum messages per second that all producers of an address publish together.
+    #max-publish-rate: 1000
+    # Maximum bytes of headers and bodies per second that all producers of an address publish together.
+    #max-publish-byte-rate: 10MiB
+    # Maximum messages per second that a queue or subscription delivers to all its consumers together.
+    #max-dispatch-rate: 1000
     # Maximum size of the messages that a new consumer prefetches; 0 for one message at a time. If unset, only
     # the client limits its prefetch.
     #default-consumer-window-size: 64KiB
@@ -634,6 +653,10 @@ virtual-host-limits:
     #max-queues: 10000
     # Maximum message size in the virtual host. `limits.max-message-size` also applies.
     #max-message-size: 1MiB
+    # Maximum messages per second that all producers of the virtual host publish together.
+    #max-publish-rate: 1000
+    # Maximum bytes of headers and bodies per second that all producers of the virtual host publish together.
+    #max-publish-byte-rate: 10MiB
 
 # Links that send messages to another broker; see [links](../guides/links.md).
 bridges:

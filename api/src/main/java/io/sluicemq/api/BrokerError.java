@@ -1,5 +1,9 @@
 package io.sluicemq.api;
 
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+
 /** The reason the broker rejected a request. Each protocol maps errors to its own codes and texts. */
 public sealed interface BrokerError {
 
@@ -69,6 +73,22 @@ public sealed interface BrokerError {
 
     /** A limit of the broker, virtual host or queue is reached. */
     record LimitReached(String resource, String name, String virtualHost, long limit) implements BrokerError {}
+
+    /** A holder has used its share of a resource. The request is valid, and may succeed later. */
+    record Overloaded(Resource resource, Holder holder) implements BrokerError {
+
+        /** Names the user rather than its connection if the user as a whole is at its limit. */
+        public static Overloaded of(Share share) {
+            Holder parent = share.holder().parent();
+            boolean wholeUser = parent != null && parent.kind() == Holder.Kind.USER
+                    && share.ledger().share(parent).headroom() <= 0;
+            return new Overloaded(share.ledger().resource(), parent != null && wholeUser ? parent : share.holder());
+        }
+
+        public String reason() {
+            return "the share of " + resource.description() + " is exhausted for " + holder + "; try again later";
+        }
+    }
 
     /** The address has no capacity for the message. The reason names the limit and the policy. */
     record AddressFull(String address, String virtualHost, String reason) implements BrokerError {}

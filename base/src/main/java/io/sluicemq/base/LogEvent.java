@@ -62,8 +62,8 @@ public enum LogEvent {
             "A listener reached its connection limit and refused connections. At most one line per 10 s.",
             "Look for a client that leaks connections, or raise `limits.max-connections`."),
     UNAUTHENTICATED_LIMIT(2002, Level.WARN,
-            "A listener refused connections because too many are unauthenticated. At most one line per 10 s.",
-            "Look for peers that connect without logging in, or raise `limits.max-unauthenticated-connections`."),
+            "A connection that had not logged in was closed to make room for others. At most one line per 10 s.",
+            "Look for peers that connect without logging in; `sluicemq why` names their address."),
     TLS_FAILED(2003, Level.WARN,
             "A TLS handshake failed. At most one line per 10 s per listener.",
             "Usually a plaintext client, a client that does not trust the certificate, or a port scanner."),
@@ -75,6 +75,12 @@ public enum LogEvent {
     CONNECTIONS_ABORTED(2006, Level.INFO,
             "Connections were aborted because they did not close within the shutdown timeout.",
             "None. Their clients see a lost connection."),
+    DESCRIPTOR_LIMIT(2007, Level.WARN,
+            "A connection was refused because its user has used its share of file descriptors. At most one line per 10 s.",
+            "Look for a client that leaks connections, or raise the open file limit (`ulimit -n`)."),
+    DIRECT_MEMORY_LIMIT(2008, Level.WARN,
+            "A stalled connection was closed because its user has used its share of direct memory. At most one line per 10 s.",
+            "Look for clients that do not read, or raise `-XX:MaxDirectMemorySize`, which defaults to the heap size."),
     ORIGIN_REFUSED(2050, Level.WARN,
             "A web page tried to open a WebSocket, and its origin is not allowed. At most one line per 10 s.",
             "If the page is yours, add its origin to `websocket-origins`."),
@@ -169,6 +175,10 @@ public enum LogEvent {
             "A queue holds dead letters because their target is missing or full. At most one line per 10 s per event loop.",
             "Declare, bind or drain the target. See [dead letters](../guides/dead-letters.md)."),
 
+    BOUND_REACHED(4190, Level.WARN,
+            "The broker evicted or discarded an item at an internal bound. At most one line per minute and bound.",
+            "See [bounds that evict](../internals/limits.md#bounds-that-evict) for the effect and the setting."),
+
     // ---- 5: store
 
     JOURNAL_RECOVERED(5001, Level.INFO, "Journal recovery finished. Shows the recovered state and the duration.",
@@ -208,6 +218,10 @@ public enum LogEvent {
             "A chunk of a large message body could not be read, and the delivery was aborted. If the chunk is corrupt,"
                     + " the message is quarantined (`SMQ5105`). At most one line per 60 s per event loop.",
             "Check the disk. To find corrupt records, stop the broker and run `sluicemq journal verify`."),
+    INDEX_UNREADABLE(5108, Level.ERROR,
+            "A block of a queue's index could not be read. The queue waits at that block and retries, so that it skips"
+                    + " no message; other queues are unaffected. At most one line per 60 s per queue.",
+            "Check the disk. If the block is corrupt, stop the broker and run `sluicemq journal repair`, which rebuilds it."),
     CHECKPOINT_FAILED(5201, Level.WARN,
             "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
                     + " At most one line per 10 s.",
@@ -319,7 +333,8 @@ public enum LogEvent {
     // ---- 7: security and audit
 
     LOGIN_REFUSED(7001, Level.WARN,
-            "Authentication failed. The logged reason is not sent to the client. At most one line per second.",
+            "A login failed or was told to try again. The client does not learn what was wrong with its credentials."
+                    + " At most one line per second.",
             "Repeated failures indicate an outdated password or a [brute-force attack](../guides/security.md)."),
     ACCESS_REFUSED(7002, Level.WARN,
             "An operation was denied for lack of permission. At most 20 lines per 10 s per event loop.",

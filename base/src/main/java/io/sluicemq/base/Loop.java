@@ -35,10 +35,18 @@ public interface Loop {
     /** Runs {@code task} on this loop after {@code delayNanos} nanoseconds. Call on this loop only. */
     Timer schedule(long delayNanos, Runnable task);
 
+    /**
+     * Like {@link #schedule}, for a task that concludes that a peer has not responded. After the delay, the loop first reads
+     * its sockets, so that a pause of this process is not mistaken for the peer's silence.
+     */
+    default Timer scheduleTimeout(long delayNanos, Runnable task) {
+        return schedule(delayNanos, task);
+    }
+
     /** Monotonic time in nanoseconds, comparable across loops of one process. */
     long nanoTime();
 
-    /** Wall-clock time in milliseconds since 1970-01-01 UTC. */
+    /** Wall-clock time in milliseconds since 1970-01-01 UTC. It can jump; see {@link SteadyClock}. */
     long currentTimeMillis();
 
     /** Throws {@link IllegalStateException} unless the caller runs on this loop. */

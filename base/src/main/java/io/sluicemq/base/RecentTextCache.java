@@ -1,20 +1,51 @@
 package io.sluicemq.base;
 
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** The most recently written texts, by small keys, up to a size in bytes. Thread-safe. */
+/**
+ * The most recently written texts, by small keys, up to a size in bytes. A full cache evicts the oldest text of the
+ * address that uses the most. Thread-safe.
+ */
 public final class RecentTextCache<K> {
+
     /** An entry with its key and the header of its text. */
-    private static final int ENTRY_BYTES = 128;
+    private static final int ENTRY_BYTES = 160;
+    private static final int ADDRESS_BYTES = 256;
+
+    private static final class Texts<K> {
+
+        final String address;
+        final LinkedHashMap<K, String> byKey = new LinkedHashMap<>(2);
+        long bytes;
+        long lastWrite;
+
+        Texts(String address) {
+            this.address = address;
+        }
+    }
 
     private final long maxBytes;
-    private final LinkedHashMap<K, String> texts = new LinkedHashMap<>();
+    private final Bound bound;
+    private final Map<K, Texts<K>> owners = new HashMap<>();
+    private final Map<String, Texts<K>> addresses = new HashMap<>();
+
+    /** Among addresses of a similar size, the least recently used is first, so that unused ones do not stay forever. */
+    private final TreeSet<Texts<K>> largestFirst = new TreeSet<>(Comparator
+            .<Texts<K>>comparingInt(each -> Long.numberOfLeadingZeros(each.bytes | 0x3FFF))
+            .thenComparingLong(each -> each.lastWrite));
+
     private long bytes;
+    private long writes;
     private volatile boolean empty = true;
 
-    public RecentTextCache(long maxBytes) {
+    public RecentTextCache(long maxBytes, Bound bound) {
         this.maxBytes = maxBytes;
+        this.bound = bound;
     }
 
     /** Takes no lock. */
@@ -27,15 +58,35 @@ public final class RecentTextCache<K> {
     }
 
     public synchronized @Nullable String get(K key) {
-        return texts.get(key);
+        return owners.get(key) instanceof Texts<K> texts ? texts.byKey.get(key) : null;
     }
 
-    public synchronized void put(K key, String text) {
-        bytes += sizeOf(text) - sizeOf(texts.putLast(key, text));
+    /** Writes a text. A key that is present keeps its address. */
+    public synchronized void put(String address, K key, String text) {
+        Texts<K> own = owners.computeIfAbsent(key, _ -> addresses.computeIfAbsent(address, Texts::new));
+        largestFirst.remove(own);
+        own.lastWrite = ++writes;
+        resize(own, sizeOf(text) - sizeOf(own.byKey.putLast(key, text)));
         while (bytes > maxBytes) {
-            bytes -= sizeOf(texts.pollFirstEntry().getValue());
+            Texts<K> largest = largestFirst.removeFirst();
+            Map.Entry<K, String> oldest = largest.byKey.pollFirstEntry();
+            owners.remove(oldest.getKey());
+            resize(largest, -sizeOf(oldest.getValue()));
+            bound.reached("address '" + largest.address + "'", 1);
         }
-        empty = texts.isEmpty();
+        empty = owners.isEmpty();
+    }
+
+    private void resize(Texts<K> texts, long deltaBytes) {
+        long overheadBytes = ADDRESS_BYTES + 2L * texts.address.length();
+        bytes += deltaBytes + (texts.bytes == 0 ? overheadBytes : 0);
+        texts.bytes += deltaBytes;
+        if (texts.bytes == 0) {
+            bytes -= overheadBytes;
+            addresses.remove(texts.address);
+        } else {
+            largestFirst.add(texts);
+        }
     }
 
     private static long sizeOf(@Nullable String text) {

@@ -47,7 +47,8 @@ final class AbsentPeerMonitor {
     }
 
     private void watch(Link link) {
-        if (!connections.containsKey(link) && !BridgeEntry.nameOf(link.key).equals(link.key)) {
+        if (!connections.containsKey(link) && !BridgeEntry.isConfigured(link.key)
+                && !BridgeEntry.isShardKey(link.key)) {
             absent.computeIfAbsent(link, _ -> schedule(() -> retire(link)));
         }
     }

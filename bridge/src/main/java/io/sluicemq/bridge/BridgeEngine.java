@@ -174,6 +174,7 @@ public final class BridgeEngine implements BridgeAdmin {
         ShardLinks.Settings settings = new ShardLinks.Settings(Map.copyOf(partitions), secret, tls);
         return on(home, () -> {
             shards.apply(settings);
+            environment.broker().retireLinkQueues(home, settings::leadsToRemovedPartition);
             return CompletableFuture.completedFuture(null);
         });
     }

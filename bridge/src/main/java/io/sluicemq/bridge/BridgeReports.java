@@ -85,7 +85,7 @@ final class BridgeReports {
     }
 
     private static boolean collectsTopics(QueueDescriptor queue, BridgeEntry entry) {
-        return !queue.spec().exclusive() && entry.key().equals(BridgeQueueSpec.linkOf(queue.spec()));
+        return queue.spec().durable() && entry.key().equals(BridgeQueueSpec.linkOf(queue.spec()));
     }
 
     private static boolean isLinkable(QueueDescriptor queue) {

@@ -10,7 +10,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Derives an entry's link queues: one for each topic pattern, and one per connection for replies. Immutable. */
+/** Derives an entry's link queues: one for each topic pattern, and one for replies. Immutable. */
 final class BridgedTopics {
 
     private static final String JMS_PREFIX = "jms.topic.";
@@ -70,7 +70,7 @@ final class BridgedTopics {
 
     BridgeQueueSpec replies(String peerNode, String connectionId) {
         return new BridgeQueueSpec(
-                queueName("replies", connectionId),
+                queueName("replies", entry.isShard() ? "" : connectionId),
                 entry.key(),
                 peerNode,
                 entry.policy().maxHops(),
@@ -78,7 +78,7 @@ final class BridgedTopics {
                 topic -> false,
                 topic -> false,
                 queue -> false,
-                false,
+                entry.isShard(),
                 false);
     }
 

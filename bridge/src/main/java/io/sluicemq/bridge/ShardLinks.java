@@ -6,9 +6,11 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import java.time.Duration;
@@ -36,7 +38,14 @@ final class ShardLinks implements ShardNetwork.Listener {
     static final Duration MAX_RETRY_INTERVAL = Duration.ofSeconds(1);
 
     /** @param partitions the shards of each partitioned virtual host that this shard serves */
-    record Settings(Map<String, List<String>> partitions, String secret, BridgeTlsConfig tls) {}
+    record Settings(Map<String, List<String>> partitions, String secret, BridgeTlsConfig tls) {
+
+        boolean leadsToRemovedPartition(String virtualHost, TopologyOperations.QueueSpec queue) {
+            String link = requireNonNull(BridgeQueueSpec.linkOf(queue));
+            return BridgeEntry.isShardKey(link) && partitions.get(virtualHost) instanceof List<String> shards
+                    && !shards.contains(BridgeEntry.nameOf(link));
+        }
+    }
 
     private record QueueKey(String virtualHost, String name) {}
 

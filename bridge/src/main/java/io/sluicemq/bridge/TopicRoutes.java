@@ -56,7 +56,7 @@ final class TopicRoutes {
                 incoming.put(address, topics);
             }
         }
-        if (!entry.configuredHere()) {
+        if (!entry.configuredHere() && !entry.isShard()) {
             retireQueues(queue -> !names.uses(queue));
         }
     }

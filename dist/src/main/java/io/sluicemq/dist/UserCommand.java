@@ -266,6 +266,12 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--max-message-size", paramLabel = "SIZE", description = "Maximum message size, such as 64KiB.")
         private @Nullable String maxMessageSize;
 
+        @Option(names = "--max-publish-rate", paramLabel = "N", description = "Maximum messages per second.")
+        private @Nullable String maxPublishRate;
+
+        @Option(names = "--max-publish-byte-rate", paramLabel = "SIZE", description = "Maximum bytes per second.")
+        private @Nullable String maxPublishByteRate;
+
         @Mixin
         private UsersFileMixin location;
 
@@ -284,6 +290,8 @@ final class UserCommand extends CommandGroup {
             limits.put(UserLimit.CHANNELS, maxChannels);
             limits.put(UserLimit.QUEUES, maxQueues);
             limits.put(UserLimit.MESSAGE_BYTES, maxMessageSize);
+            limits.put(UserLimit.PUBLISH_RATE, maxPublishRate);
+            limits.put(UserLimit.PUBLISH_BYTE_RATE, maxPublishByteRate);
             limits.values().removeIf(Objects::isNull);
             return limits;
         }

@@ -12,7 +12,7 @@ public final class AuthenticationException extends RuntimeException {
     private static final String MISSING = BrokerError.LoginRefused.MISSING_CREDENTIALS.reason();
 
     private enum Cause {
-        CREDENTIALS, UNTHROTTLED, PROVIDER
+        CREDENTIALS, UNTHROTTLED, THROTTLED_SOURCE, OVERLOAD, PROVIDER
     }
 
     private final @Nullable String user;
@@ -30,7 +30,7 @@ public final class AuthenticationException extends RuntimeException {
         this.cause = cause;
     }
 
-    /** Rejects a login because of throttling or overload, regardless of its credentials. */
+    /** Rejects a login regardless of its credentials, so that it does not count as a guess. */
     static AuthenticationException notEvaluated(@Nullable String user, String reason) {
         return new AuthenticationException(user, reason, Cause.UNTHROTTLED);
     }
@@ -40,13 +40,31 @@ public final class AuthenticationException extends RuntimeException {
         return new AuthenticationException(user, reason, Cause.PROVIDER);
     }
 
-    /** Returns the same failure for credentials that cannot be guessed, so that it locks no other client out. */
-    AuthenticationException unthrottled() {
-        return isClientFault() ? notEvaluated(user, String.valueOf(getMessage())) : this;
+    /** Rejects a login for which a {@link VerificationQueue} has no place. It does not count as a failed login. */
+    static AuthenticationException overloaded(String user) {
+        return new AuthenticationException(user, "too many logins are waiting for verification", Cause.OVERLOAD);
     }
 
-    boolean isProviderFault() {
-        return cause == Cause.PROVIDER;
+    /** Rejects a login because of failures at its address, which other clients may have caused. */
+    static AuthenticationException throttledSource(String user) {
+        return new AuthenticationException(user, "too many recent failed logins from this address",
+                Cause.THROTTLED_SOURCE);
+    }
+
+    /** Returns the error for the client, which does not tell what was wrong with the credentials. */
+    BrokerError toError() {
+        return switch (cause) {
+            case PROVIDER -> new BrokerError.Unavailable("the identity provider is unavailable; try again later");
+            case OVERLOAD, THROTTLED_SOURCE -> new BrokerError.Unavailable(getMessage() + "; try again later");
+            case CREDENTIALS, UNTHROTTLED -> isMissingCredentials()
+                    ? BrokerError.LoginRefused.MISSING_CREDENTIALS
+                    : new BrokerError.LoginRefused("invalid user name or password");
+        };
+    }
+
+    /** Returns whether the broker or an identity provider is the cause, and no client. */
+    boolean isServerFault() {
+        return cause == Cause.PROVIDER || cause == Cause.OVERLOAD;
     }
 
     /** Returns whether the failure counts towards login throttling. */

@@ -10,6 +10,8 @@ import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.security.IdentityProvider.Identity;
 import java.io.IOException;
 import java.lang.ref.WeakReference;
@@ -20,9 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.LongAdder;
@@ -35,19 +35,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Logs users in at the {@link IdentityProvider}s, and keeps the permissions of their open connections up to date. Each
- * request to a provider runs on a virtual thread of its own, so it delays no other login. Thread-safe.
+ * request to a provider runs on a virtual thread of its own, so it delays no local login. Thread-safe.
  */
 public final class ExternalUsers implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(ExternalUsers.class);
 
-    /** Per provider. Each pending login holds its SASL response. */
-    private static final int MAX_PENDING_LOGINS = 1024;
-
     /** Leaves room for the provider's name in an ID of 255 bytes. */
     private static final int MAX_NAME_BYTES = 240;
 
     private final SnapshotRef<UserAccountsSnapshot> localUsers;
+    private final ResourceLedger ledger = VerificationQueue.newLedger(Resource.IDENTITY_PROVIDER_LOGINS);
     private final Map<String, Provider> providers = new ConcurrentSkipListMap<>();
     /** The logins of open connections. */
     private final Set<Login> watched = ConcurrentHashMap.newKeySet();
@@ -93,6 +91,10 @@ public final class ExternalUsers implements AutoCloseable {
         return providers.values().stream().map(Provider::status).toList();
     }
 
+    ResourceLedger ledger() {
+        return ledger;
+    }
+
     boolean has(String provider) {
         return providers.containsKey(provider);
     }
@@ -109,37 +111,34 @@ public final class ExternalUsers implements AutoCloseable {
             return null;
         }
         String name = credentials.name();
-        return new AuthenticationResult.Remote(name, !credentials.isToken(), provider,
+        return new AuthenticationResult.Remote(name, !credentials.isToken(), provider.queue,
                 () -> new Login(provider.settings.name(), name, provider.verify(name, credentials.password())).user);
+    }
+
+    /** Returns false if the login is already being renewed. Otherwise {@link #endRenewal} must follow. */
+    boolean beginRenewal(ExternalLogin external) {
+        return !((Login) external).renewing.getAndSet(true);
+    }
+
+    void endRenewal(ExternalLogin external) {
+        ((Login) external).renewing.set(false);
     }
 
     /** Replaces the permissions and the expiry time of a login with those of a new secret for the same user. */
     AuthenticationResult renew(ExternalLogin external, String secret) {
         Login login = (Login) external;
         Provider provider = providers.get(login.provider);
-        if (provider == null || login.renewing.getAndSet(true)) {
-            throw AuthenticationException.notEvaluated(login.user.name(), "the secret cannot be updated now");
+        if (provider == null) {
+            throw AuthenticationException.notEvaluated(login.user.name(), "the identity provider has been removed");
         }
-        Executor once = task -> {
-            try {
-                provider.execute(task);
-            } catch (RejectedExecutionException e) {
-                login.renewing.set(false);
-                throw e;
-            }
-        };
         boolean guessable = login.provider.equals(IdentityProvider.LDAP);
-        return new AuthenticationResult.Remote(login.loginName, guessable, once, () -> {
-            try {
-                Identity identity = provider.verify(login.loginName, secret);
-                if (!login.isSameUser(identity)) {
-                    throw new AuthenticationException(login.user.name(), "the new secret belongs to another user");
-                }
-                login.update(Optional.of(identity));
-                return login.user;
-            } finally {
-                login.renewing.set(false);
+        return new AuthenticationResult.Remote(login.loginName, guessable, provider.queue, () -> {
+            Identity identity = provider.verify(login.loginName, secret);
+            if (!login.isSameUser(identity)) {
+                throw new AuthenticationException(login.user.name(), "the new secret belongs to another user");
             }
+            login.update(Optional.of(identity));
+            return login.user;
         });
     }
 
@@ -179,40 +178,30 @@ public final class ExternalUsers implements AutoCloseable {
         return result[0];
     }
 
-    /** Stops the periodic checks. */
+    /** Stops the periodic checks. Queued logins never complete. */
     @Override
     public void close() {
-        providers.values().forEach(provider -> provider.checker.interrupt());
+        providers.values().forEach(provider -> {
+            provider.checker.interrupt();
+            provider.queue.close();
+        });
     }
 
-    /** A provider with its threads and counters. As an executor, it rejects tasks while too many are pending. */
-    private final class Provider implements Executor {
+    /** A provider with its threads and counters. */
+    private final class Provider {
 
         final IdentityProvider.Settings settings;
         final Thread checker;
+        final VerificationQueue queue;
         private final IdentityProvider service;
-        private final Semaphore slots = new Semaphore(MAX_PENDING_LOGINS);
         private final LongAdder unverified = new LongAdder();
 
         Provider(IdentityProvider.Settings settings, IdentityProvider service) {
             this.settings = settings;
             this.service = service;
             this.checker = Thread.ofVirtual().name("sluicemq-" + settings.name()).unstarted(this::checkPeriodically);
-        }
-
-        @Override
-        public void execute(Runnable task) {
-            if (!slots.tryAcquire()) {
-                unverified.increment();
-                throw new RejectedExecutionException("too many logins are waiting for the identity provider");
-            }
-            Thread.ofVirtual().name("sluicemq-" + settings.name() + "-login").start(() -> {
-                try {
-                    task.run();
-                } finally {
-                    slots.release();
-                }
-            });
+            this.queue = new VerificationQueue(ledger, service::maxConcurrentLogins,
+                    task -> Thread.ofVirtual().name("sluicemq-" + settings.name() + "-login").start(task));
         }
 
         Identity verify(String loginName, String secret) {
@@ -258,7 +247,7 @@ public final class ExternalUsers implements AutoCloseable {
 
         IdentityProviderStatus status() {
             return new IdentityProviderStatus(settings.name(), service.isUp(),
-                    MAX_PENDING_LOGINS - slots.availablePermits(), unverified.sum(), service.consoleLogin());
+                    queue.pending(), unverified.sum() + queue.rejected(), service.consoleLogin());
         }
     }
 

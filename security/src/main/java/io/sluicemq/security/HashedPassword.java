@@ -167,6 +167,11 @@ public final class HashedPassword {
         };
     }
 
+    /** Returns whether {@link #matchesCached} knows the correct password. */
+    boolean isCached() {
+        return isGenerated() || cachedMac != null;
+    }
+
     /** Compares with the last verified password, or with a generated one. Fast enough for an event loop. */
     boolean matchesCached(byte[] password) {
         if (isGenerated()) {

@@ -74,6 +74,11 @@ public abstract class IdentityProvider {
     protected abstract void check(Set<String> loginNames, BiConsumer<String, Optional<Identity>> current)
             throws InterruptedException;
 
+    /** Returns how many calls of {@link #authenticate} may run now. Further logins wait for their turn. */
+    protected int maxConcurrentLogins() {
+        return Integer.MAX_VALUE;
+    }
+
     protected @Nullable ConsoleLogin consoleLogin() {
         return null;
     }

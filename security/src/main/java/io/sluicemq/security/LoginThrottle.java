@@ -1,23 +1,17 @@
 package io.sluicemq.security;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.sluicemq.api.auth.Authenticator.Peer;
-import java.net.InetAddress;
-import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Slows down password guessing by tracking recent login failures. Lock-free.
+ * Slows down password guessing by tracking recent login failures. A throttled login fails even with the correct
+ * password, so that an attacker cannot recognize it. Lock-free.
  * <ul>
- * <li>After too many failures from an address (for IPv6, a /64 prefix; loopback included), its logins are rejected even
- * with the correct password, so that an attacker cannot recognize it.
+ * <li>Failures count first for the <em>pair</em> of source address and user name, whose limit affects no other user.
+ * <li>An address is throttled when too many names fail there, or several pairs use their whole allowance.
  * <li>After too many failures for a user name, its logins are delayed, which locks no one out.
- * <li>An address and name pair that has logged in before is limited only by its own failures, so one bad client behind
- * a gateway does not lock out the others.
+ * <li>A pair that has logged in before is limited only by its own failures.
+ * <li>A repeated wrong password is not a new guess. It counts only for its pair, and up to half of the allowance.
  * </ul>
  *
  * <p>Each limit is a leaky bucket in a fixed-size table. Slots are chosen by a hash with a per-process key, so a peer
@@ -26,92 +20,120 @@ import org.jspecify.annotations.Nullable;
 final class LoginThrottle {
 
     enum Decision {
-        ALLOW, DELAY, REJECT
+        ALLOW, DELAY, REJECT_REPETITION, REJECT_PAIR, REJECT_SOURCE
     }
 
     private static final int SLOTS = 1 << 14;
-    private static final byte[] KEY = DecoyScramKeyGenerator.newSecret();
-    private static final String PAIR = "pair\0";
-    private static final int IPV6_PREFIX_BYTES = 8;
+    private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
+    private static final int PAIRS_PER_SOURCE = 5;
+    private static final int PAIRS_PER_NAME = 10;
 
-    /** The time at which each bucket will be empty, in nanoseconds; 0 if unused. */
-    private final AtomicLongArray sources = new AtomicLongArray(SLOTS);
-
-    private final AtomicLongArray names = new AtomicLongArray(SLOTS);
-    private final AtomicLongArray pairs = new AtomicLongArray(SLOTS);
-    /** Hashes of the address and name pairs that have logged in. */
+    private final Buckets pairs;
+    private final Buckets sources;
+    private final Buckets namesOfSources;
+    private final Buckets names;
+    /** Hashes of the pairs that have logged in. */
     private final AtomicLongArray known = new AtomicLongArray(SLOTS);
+    /** Hashes of the attempts that have failed. */
+    private final AtomicLongArray failed = new AtomicLongArray(SLOTS);
 
-    private final long leakNanos;
-    private final long fullNanos;
-
-    /** {@code perMinute} is both the burst size and the rate for an address. A user name is allowed ten times that. */
+    /** {@code perMinute} is both the burst size and the rate, for the failures of a pair and the names of an address. */
     LoginThrottle(int perMinute) {
-        this.leakNanos = TimeUnit.MINUTES.toNanos(1) / perMinute;
-        this.fullNanos = TimeUnit.MINUTES.toNanos(1);
+        pairs = new Buckets(perMinute);
+        sources = new Buckets(PAIRS_PER_SOURCE * perMinute);
+        namesOfSources = new Buckets(Math.max(2, perMinute)); // one name never throttles its address
+        names = new Buckets(PAIRS_PER_NAME * perMinute);
     }
 
-    Decision decide(Peer peer, String user, long nowNanos) {
-        long source = hash("source\0" + source(peer));
-        long pair = hash(PAIR + source(peer) + '\0' + user);
-        if (known.get(slot(pair)) == pair) {
-            return isFull(pairs, pair, leakNanos, nowNanos) ? Decision.REJECT : Decision.ALLOW;
+    Decision decide(LoginAttempt attempt, long nowNanos) {
+        long pair = pair(attempt);
+        if (pairs.isFull(pair, nowNanos)) {
+            return Decision.REJECT_PAIR;
         }
-        if (isFull(sources, source, leakNanos, nowNanos)) {
-            return Decision.REJECT;
+        // As the bucket drains, the password is verified again, because a directory may accept it by now.
+        if (contains(failed, pair ^ attempt.fingerprint()) && pairs.isHalfUsed(pair, nowNanos)) {
+            return Decision.REJECT_REPETITION;
         }
-        return isFull(names, hash("name\0" + user), leakNanos / 10, nowNanos) ? Decision.DELAY : Decision.ALLOW;
+        if (contains(known, pair)) {
+            return Decision.ALLOW;
+        }
+        long source = LoginAttempt.hash(attempt.source());
+        if (sources.isFull(source, nowNanos) || namesOfSources.isFull(source, nowNanos)) {
+            return Decision.REJECT_SOURCE;
+        }
+        return names.isFull(LoginAttempt.hash(attempt.user()), nowNanos) ? Decision.DELAY : Decision.ALLOW;
     }
 
-    /** Records a failure. {@code user} is null if the peer sent no name. */
-    void onFailure(Peer peer, @Nullable String user, long nowNanos) {
-        add(sources, hash("source\0" + source(peer)), leakNanos, nowNanos);
-        if (user != null) {
-            add(names, hash("name\0" + user), leakNanos / 10, nowNanos);
-            add(pairs, hash(PAIR + source(peer) + '\0' + user), leakNanos, nowNanos);
+    void onFailure(LoginAttempt attempt, long nowNanos) {
+        long pair = pair(attempt);
+        long guess = pair ^ attempt.fingerprint();
+        if (failed.getAndSet(slot(guess), guess) != guess) {
+            long source = LoginAttempt.hash(attempt.source());
+            if (pairs.level(pair, nowNanos - MINUTE) == 0) { // the name has not failed here recently
+                namesOfSources.add(source, nowNanos);
+            }
+            sources.add(source, nowNanos);
+            names.add(LoginAttempt.hash(attempt.user()), nowNanos);
+        } else if (pairs.isHalfUsed(pair, nowNanos)) {
+            return;
         }
+        pairs.add(pair, nowNanos);
     }
 
-    void onSuccess(Peer peer, String user) {
-        long pair = hash(PAIR + source(peer) + '\0' + user);
+    void onSuccess(LoginAttempt attempt) {
+        long pair = pair(attempt);
+        long guess = pair ^ attempt.fingerprint();
         known.set(slot(pair), pair);
+        failed.compareAndSet(slot(guess), guess, 0);
     }
 
-    /** Returns whether one more failure, which takes {@code leak} nanoseconds to drain, would overflow the bucket. */
-    private boolean isFull(AtomicLongArray buckets, long hash, long leak, long nowNanos) {
-        long until = buckets.get(slot(hash));
-        return until != 0 && until - nowNanos > fullNanos - leak;
+    private static long pair(LoginAttempt attempt) {
+        return LoginAttempt.hash(attempt.source() + '\0' + attempt.user());
     }
 
-    private void add(AtomicLongArray buckets, long hash, long leak, long nowNanos) {
-        buckets.updateAndGet(slot(hash), until -> {
-            long from = until == 0 || until - nowNanos < 0 ? nowNanos : until;
-            long next = Math.min(from - nowNanos + leak, 2 * fullNanos) + nowNanos;
-            return next == 0 ? 1 : next;
-        });
+    private static boolean contains(AtomicLongArray hashes, long hash) {
+        return hashes.get(slot(hash)) == hash;
     }
 
     private static int slot(long hash) {
         return (int) (hash >>> 32) & SLOTS - 1;
     }
 
-    private static long hash(String text) {
-        return ByteBuffer.wrap(ScramHash.SHA_256.hmac(KEY, text.getBytes(UTF_8))).getLong();
-    }
+    /** Leaky buckets that are full when they need a minute to drain. */
+    private static final class Buckets {
 
-    /** Returns the peer's IPv4 address or IPv6 prefix, without the port. */
-    private static String source(Peer peer) {
-        String address = peer.address();
-        int port = address.lastIndexOf(':');
-        String host = port < 0 ? address : address.substring(0, port);
-        if (!host.startsWith("[")) {
-            return host;
+        /** The time at which each bucket will be empty, in nanoseconds; 0 if unused. */
+        private final AtomicLongArray emptyAt = new AtomicLongArray(SLOTS);
+        private final long leakNanos;
+
+        Buckets(int perMinute) {
+            leakNanos = MINUTE / perMinute;
         }
-        try {
-            byte[] bytes = InetAddress.ofLiteral(host.substring(1, host.length() - 1)).getAddress();
-            return bytes.length == 4 ? host : new String(bytes, 0, IPV6_PREFIX_BYTES, ISO_8859_1);
-        } catch (IllegalArgumentException e) {
-            return host; // tests use addresses that are not IP literals
+
+        /** Returns the nanoseconds that the bucket needs to drain. */
+        long level(long hash, long nowNanos) {
+            return remaining(emptyAt.get(slot(hash)), nowNanos);
+        }
+
+        private static long remaining(long until, long nowNanos) {
+            return until == 0 ? 0 : Math.max(0, until - nowNanos);
+        }
+
+        /** Returns whether one more failure would overflow the bucket. */
+        boolean isFull(long hash, long nowNanos) {
+            return level(hash, nowNanos) > MINUTE - leakNanos;
+        }
+
+        /** Returns whether one more failure would fill more than half of a bucket that is not empty. */
+        boolean isHalfUsed(long hash, long nowNanos) {
+            return level(hash, nowNanos) > Math.max(0, MINUTE / 2 - leakNanos);
+        }
+
+        void add(long hash, long nowNanos) {
+            emptyAt.updateAndGet(slot(hash), until -> {
+                long next = nowNanos + Math.min(remaining(until, nowNanos) + leakNanos, 2 * MINUTE);
+                return next == 0 ? 1 : next;
+            });
         }
     }
 }

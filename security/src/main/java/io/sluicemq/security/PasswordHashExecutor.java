@@ -6,7 +6,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** Hashes passwords off the event loops. The queue is bounded so that logins finish before they time out. */
+/** Hashes passwords for this broker's logins at other brokers. The queue is bounded so that they finish in time. */
 final class PasswordHashExecutor implements AutoCloseable {
 
     /** One hash takes a few hundred milliseconds. */

@@ -1,6 +1,5 @@
 package io.sluicemq.security;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.ExternalLogin;
@@ -15,6 +14,10 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.security.AuthenticationResult.Decided;
+import io.sluicemq.security.AuthenticationResult.Failed;
+import io.sluicemq.security.AuthenticationResult.Immediate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
@@ -30,7 +33,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Authenticates {@link UserAccountsSnapshot users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
- * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs on the {@link PasswordHashExecutor}. May be
+ * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs in a {@link VerificationQueue}. May be
  * called from any event loop. Tokens, also by XOAUTH2, and the passwords of other users go to {@link ExternalUsers}.
  *
  * <p>Neither the error nor its timing reveals why a login failed. The reason is logged, with a rate limit.
@@ -57,7 +60,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     private final SnapshotRef<UserAccountsSnapshot> users;
     private final boolean anonymousAllowed;
-    private final PasswordHashExecutor hashExecutor;
+    private final VerificationQueue hashing;
     private final LogRateLimiter refusalLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(1));
     private final LogRateLimiter errorLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LongAdder failures = new LongAdder();
@@ -69,19 +72,25 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
      * Creates an authenticator that reads the current {@code users} for every login.
      *
      * @param anonymousAllowed whether ANONYMOUS is offered to loopback peers
-     * @param failuresPerMinute the failure rate above which logins from an address are rejected
+     * @param failuresPerMinute the failure rate above which the logins of a user name from an address are rejected
      */
     public SaslAuthenticator(SnapshotRef<UserAccountsSnapshot> users, boolean anonymousAllowed, int failuresPerMinute) {
-        this(users, anonymousAllowed, failuresPerMinute, new PasswordHashExecutor());
+        this(users, anonymousAllowed, failuresPerMinute, VerificationQueue.forHashing());
     }
 
     SaslAuthenticator(SnapshotRef<UserAccountsSnapshot> users, boolean anonymousAllowed, int failuresPerMinute,
-            PasswordHashExecutor hashExecutor) {
+            VerificationQueue hashing) {
         this.users = users;
         this.anonymousAllowed = anonymousAllowed;
-        this.hashExecutor = hashExecutor;
+        this.hashing = hashing;
         this.throttle = new LoginThrottle(failuresPerMinute);
         this.external = new ExternalUsers(users);
+    }
+
+    /** Adds the logins that wait for verification to the metrics and to {@code why}. */
+    public void registerResources(ResourceRegistry registry) {
+        List.of(hashing.ledger(), external.ledger())
+                .forEach(ledger -> registry.register(ledger.resource(), ledger::usage));
     }
 
     public ExternalUsers external() {
@@ -206,118 +215,203 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     @Override
     public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback) {
-        AuthenticationResult result;
-        try {
-            if (user.anonymous()) {
-                throw new AuthenticationException(user.name(), "an anonymous user has no secret to update");
-            }
-            if (secret.length == 0) {
-                throw new AuthenticationException(user.name(), "the new secret is empty");
-            }
-            Credentials credentials = new Credentials(user.name(), secret, 0, secret.length);
-            result = user.external() instanceof ExternalLogin login
-                    ? external.renew(login, credentials.password())
-                    : users.get().authenticate(credentials, peer);
-        } catch (AuthenticationException e) {
-            refuse(e, NEW_SECRET, peer, loop, callback);
+        ExternalLogin login = user.external();
+        if (login != null && !external.beginRenewal(login)) {
+            refuse(AuthenticationException.notEvaluated(user.name(), "the secret cannot be updated now"), NEW_SECRET,
+                    peer, loop, callback);
             return;
         }
-        complete(result, peer, loop, step -> callback.onSuccess(((SaslStep.Success) step).user()),
-                failure -> refuse(failure, NEW_SECRET, peer, loop, callback));
+        new Evaluation(NEW_SECRET, secret, peer, loop, result -> {
+            if (login != null) {
+                external.endRenewal(login);
+            }
+            switch (result) {
+                case Immediate(SaslStep step) -> callback.onSuccess(((SaslStep.Success) step).user());
+                case Failed(AuthenticationException failure) -> refuse(failure, NEW_SECRET, peer, loop, callback);
+            }
+        }).start(() -> evaluateSecret(user, secret, peer));
     }
 
-    /** Reports a result on the event loop, subject to login throttling. */
-    private void complete(
-            AuthenticationResult result, Peer peer, Loop loop, Consumer<SaslStep> done,
-            Consumer<AuthenticationException> refused) {
-        switch (result) {
-            // Nobody may be able to cut the shards off from each other. A wrong secret is throttled like any other,
-            // because it costs a slow hash or a request to an identity provider.
-            case AuthenticationResult.Immediate now when now.step() instanceof SaslStep.Success success
-                    && !success.user().name().equals(ShardNetwork.USER) ->
-                applyThrottle(
-                        success.user().name(), peer, loop, refused, () -> {
-                            throttle.onSuccess(peer, success.user().name());
-                            done.accept(success);
-                        });
-            case AuthenticationResult.Immediate now -> done.accept(now.step());
-            case AuthenticationResult.Deferred deferred -> applyThrottle(
-                    deferred.user(), peer, loop, refused, () -> hash(deferred, peer, loop, done, refused));
-            case AuthenticationResult.Remote remote when remote.guessable() -> applyThrottle(
-                    remote.user(), peer, loop, refused, () -> ask(remote, loop, step -> {
-                        throttle.onSuccess(peer, remote.user());
-                        done.accept(step);
-                    }, refused));
-            case AuthenticationResult.Remote remote ->
-                ask(remote, loop, done, failure -> refused.accept(failure.unthrottled()));
+    private AuthenticationResult evaluateSecret(UserPrincipal user, byte[] secret, Peer peer) {
+        if (user.anonymous()) {
+            throw new AuthenticationException(user.name(), "an anonymous user has no secret to update");
+        }
+        if (secret.length == 0) {
+            throw new AuthenticationException(user.name(), "the new secret is empty");
+        }
+        Credentials credentials = new Credentials(user.name(), secret, 0, secret.length);
+        return user.external() instanceof ExternalLogin login
+                ? external.renew(login, credentials.password())
+                : users.get().authenticate(credentials, peer);
+    }
+
+    /** Takes one response through the throttle and a verification queue, and reports its result on the event loop. */
+    private final class Evaluation {
+
+        private final String mechanism;
+        private final byte[] response;
+        private final Peer peer;
+        private final Loop loop;
+        private final Consumer<Decided> done;
+        /** Read before the accounts are, so that a result is never reused for newer accounts than it is based on. */
+        private final long accountsVersion = users.get().version();
+        /** Lets other threads tell the time of the event loop. */
+        private final long clockOffset;
+
+        Evaluation(String mechanism, byte[] response, Peer peer, Loop loop, Consumer<Decided> done) {
+            this.mechanism = mechanism;
+            this.response = response;
+            this.peer = peer;
+            this.loop = loop;
+            this.done = done;
+            this.clockOffset = loop.nanoTime() - System.nanoTime();
+        }
+
+        void start(Supplier<AuthenticationResult> evaluation) {
+            AuthenticationResult result;
+            try {
+                result = evaluation.get();
+            } catch (AuthenticationException e) {
+                result = new Failed(e);
+            }
+            switch (result) {
+                case Decided decided -> report(decided);
+                case AuthenticationResult.Deferred deferred -> hash(deferred);
+                case AuthenticationResult.Remote remote -> ask(remote);
+            }
+        }
+
+        /** Throttles failures like successes, so that timing does not reveal the outcome. */
+        private void report(Decided result) {
+            String user = switch (result) {
+                // Nobody may be able to cut the shards off from each other, so only a wrong secret is throttled.
+                case Immediate(SaslStep.Success success) when !success.user().name().equals(ShardNetwork.USER) ->
+                    success.user().name();
+                case Immediate _ -> null;
+                case Failed(AuthenticationException failure) -> failure.user();
+            };
+            if (user == null || mechanism.equals("EXTERNAL") || mechanism.equals("ANONYMOUS")) {
+                done.accept(result); // no password was tried
+                return;
+            }
+            LoginAttempt attempt = attempt(user);
+            applyThrottle(attempt, isWrong(result), () -> done.accept(rememberSuccess(attempt, result)));
+        }
+
+        /**
+         * A mismatch counts before its hash runs. The correct password would have succeeded at once, so the client
+         * learns the outcome from having to wait, and also from a full queue.
+         */
+        private void hash(AuthenticationResult.Deferred deferred) {
+            LoginAttempt attempt = attempt(deferred.user());
+            Supplier<SaslStep> verification = () -> verifyAndRehash(deferred);
+            applyThrottle(attempt, deferred.mismatch(),
+                    () -> enqueue(hashing, attempt, attempt, () -> deferred.mismatch()
+                            ? rememberSuccess(attempt, verify(verification))
+                            : verifyGuess(attempt, verification)));
+        }
+
+        /** These logins share no verification, because each has its own permissions and expiry time. */
+        private void ask(AuthenticationResult.Remote remote) {
+            LoginAttempt attempt = attempt(remote.user());
+            Supplier<SaslStep> verification = () -> new SaslStep.Success(remote.verification().get(), null);
+            if (remote.guessable()) {
+                applyThrottle(attempt, false,
+                        () -> enqueue(remote.queue(), attempt, this, () -> verifyGuess(attempt, verification)));
+            } else {
+                enqueue(remote.queue(), attempt, this, () -> verify(verification));
+            }
+        }
+
+        private LoginAttempt attempt(String user) {
+            return LoginAttempt.of(peer, user, response, mechanism + " " + accountsVersion);
+        }
+
+        /** Continues, delays or rejects a login. A wrong one counts first, so that a delay admits no extra guesses. */
+        private void applyThrottle(LoginAttempt attempt, boolean wrong, Runnable proceed) {
+            LoginThrottle.Decision decision = throttle.decide(attempt, loop.nanoTime());
+            if (rejection(decision, attempt.user()) instanceof AuthenticationException rejection) {
+                done.accept(new Failed(rejection));
+                return;
+            }
+            if (wrong) {
+                throttle.onFailure(attempt, loop.nanoTime());
+            }
+            if (decision == LoginThrottle.Decision.DELAY) {
+                loop.schedule(DELAY_NANOS, proceed);
+            } else {
+                proceed.run();
+            }
+        }
+
+        private void enqueue(VerificationQueue queue, LoginAttempt attempt, Object key,
+                Supplier<Decided> verification) {
+            if (!queue.submit(attempt, key, verification, this::post)) {
+                done.accept(new Failed(AuthenticationException.overloaded(attempt.user())));
+            }
+        }
+
+        private void post(Decided result) {
+            try {
+                loop.execute(() -> done.accept(result));
+            } catch (RejectedExecutionException e) {
+                LOG.debug("Login result discarded because the broker is shutting down", e);
+            }
+        }
+
+        /** Asks the throttle again, because the guesses ahead of this one in the queue had not been counted. */
+        private Decided verifyGuess(LoginAttempt attempt, Supplier<SaslStep> verification) {
+            LoginThrottle.Decision decision = throttle.decide(attempt, System.nanoTime() + clockOffset);
+            if (rejection(decision, attempt.user()) instanceof AuthenticationException rejection) {
+                return new Failed(rejection);
+            }
+            Decided result = verify(verification);
+            if (isWrong(result)) {
+                throttle.onFailure(attempt, System.nanoTime() + clockOffset);
+            }
+            return rememberSuccess(attempt, result);
         }
     }
 
-    /** Continues, delays or rejects a login, depending on recent failures. */
-    private void applyThrottle(String user, Peer peer, Loop loop, Consumer<AuthenticationException> refused,
-            Runnable proceed) {
-        switch (throttle.decide(peer, user, loop.nanoTime())) {
-            case ALLOW -> proceed.run();
-            case DELAY -> loop.schedule(DELAY_NANOS, proceed);
-            case REJECT -> refused.accept(
-                    AuthenticationException.notEvaluated(user, "too many recent failed logins from this address"));
+    private Decided rememberSuccess(LoginAttempt attempt, Decided result) {
+        if (result instanceof Immediate) {
+            throttle.onSuccess(attempt);
         }
+        return result;
     }
 
-    private void hash(
-            AuthenticationResult.Deferred deferred, Peer peer, Loop loop, Consumer<SaslStep> done,
-            Consumer<AuthenticationException> refused) {
-        boolean submitted = hashExecutor.tryRun(() -> verifyAndPost(() -> verifyAndRehash(deferred), loop, step -> {
-            throttle.onSuccess(peer, deferred.user());
-            done.accept(step);
-        }, refused));
-        if (!submitted) {
-            refused.accept(AuthenticationException.notEvaluated(
-                    deferred.user(), "too many logins are waiting for password verification"));
-        }
+    private static boolean isWrong(Decided result) {
+        return result instanceof Failed(AuthenticationException failure) && failure.isClientFault();
     }
 
-    private void ask(AuthenticationResult.Remote remote, Loop loop, Consumer<SaslStep> done,
-            Consumer<AuthenticationException> refused) {
+    private static @Nullable AuthenticationException rejection(LoginThrottle.Decision decision, String user) {
+        return switch (decision) {
+            case ALLOW, DELAY -> null;
+            case REJECT_REPETITION ->
+                AuthenticationException.notEvaluated(user, "the same credentials have failed before");
+            case REJECT_PAIR ->
+                AuthenticationException.notEvaluated(user,
+                        "too many recent failed logins of this user from this address");
+            case REJECT_SOURCE -> AuthenticationException.throttledSource(user);
+        };
+    }
+
+    private Decided verify(Supplier<SaslStep> verification) {
         try {
-            remote.executor().execute(
-                    () -> verifyAndPost(() -> new SaslStep.Success(remote.verification().get(), null), loop, done,
-                            refused));
-        } catch (RejectedExecutionException e) {
-            refused.accept(AuthenticationException.unavailable(remote.user(), String.valueOf(e.getMessage())));
-        }
-    }
-
-    /** Runs a verification on this thread, and reports its result on the event loop. */
-    private void verifyAndPost(Supplier<SaslStep> verification, Loop loop, Consumer<SaslStep> done,
-            Consumer<AuthenticationException> refused) {
-        Runnable outcome = runVerification(verification, done, refused);
-        try {
-            loop.execute(outcome);
-        } catch (RejectedExecutionException e) {
-            LOG.debug("Login result discarded because the broker is shutting down", e);
-        }
-    }
-
-    private Runnable runVerification(Supplier<SaslStep> verification, Consumer<SaslStep> done,
-            Consumer<AuthenticationException> refused) {
-        try {
-            SaslStep step = verification.get();
-            return () -> done.accept(step);
+            return new Immediate(verification.get());
         } catch (AuthenticationException e) {
-            return () -> refused.accept(e);
+            return new Failed(e);
         } catch (RuntimeException | Error e) {
             LogEvent.PASSWORD_CHECK_FAILED.log(LOG, errorLimiter, System.nanoTime(),
                     "Password verification failed with an internal error", e);
-            return () -> refused
-                    .accept(new AuthenticationException(null, "internal error during password verification"));
+            return new Failed(new AuthenticationException(null, "internal error during password verification"));
         }
     }
 
     /** Stops the hashing threads. Queued logins never complete. */
     @Override
     public void close() {
-        hashExecutor.close();
+        hashing.close();
         external.close();
     }
 
@@ -332,15 +426,12 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         private long bytes;
         private boolean finished;
         private boolean inProgress;
-        /** Whether the mechanism uses a password and therefore needs throttling. */
-        private final boolean guessable;
 
         LoginExchange(String name, SaslMechanism mechanism, Peer peer, Loop loop) {
             this.name = name;
             this.mechanism = mechanism;
             this.peer = peer;
             this.loop = loop;
-            this.guessable = !name.equals("EXTERNAL") && !name.equals("ANONYMOUS");
         }
 
         @Override
@@ -351,36 +442,15 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                                 ? "SASL response after the outcome"
                                 : "SASL response while another is being evaluated");
             }
-            AuthenticationResult next;
             inProgress = true;
-            try {
-                next = evaluate(response);
-            } catch (AuthenticationException e) {
-                if (e.user() == null) {
-                    refused(e, callback);
-                } else {
-                    // Throttle failures like successes, so that timing does not reveal the outcome.
-                    applyThrottle(e.user(), peer, loop, failure -> refused(failure, callback),
-                            () -> refused(e, callback));
-                }
-                return;
-            }
-            Consumer<SaslStep> done = step -> {
+            new Evaluation(name, response == null ? new byte[0] : response, peer, loop, result -> {
                 inProgress = false;
-                finished = step instanceof SaslStep.Success;
-                callback.onSuccess(step);
-            };
-            if (next instanceof AuthenticationResult.Immediate now && !guessable) {
-                done.accept(now.step());
-            } else {
-                complete(next, peer, loop, done, failure -> refused(failure, callback));
-            }
-        }
-
-        private void refused(AuthenticationException failure, Callback<SaslStep> callback) {
-            inProgress = false;
-            finished = true;
-            refuse(failure, name, peer, loop, callback);
+                finished = !(result instanceof Immediate(SaslStep.Challenge _));
+                switch (result) {
+                    case Immediate(SaslStep step) -> callback.onSuccess(step);
+                    case Failed(AuthenticationException failure) -> refuse(failure, name, peer, loop, callback);
+                }
+            }).start(() -> evaluate(response));
         }
 
         private AuthenticationResult evaluate(byte @Nullable [] response) {
@@ -414,20 +484,13 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Logs the actual reason and sends the peer a generic one. */
     private void refuse(AuthenticationException failure, String mechanism, Peer peer, Loop loop, Callback<?> callback) {
-        if (failure.isClientFault()) {
-            throttle.onFailure(peer, failure.user(), loop.nanoTime());
-        }
         LogEvent.LOGIN_REFUSED.log(AUDIT, refusalLimiter, loop.nanoTime(),
                 "Login refused for user '{}' from {} using {}: {}",
                 LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()), peer.address(),
                 LogSanitizer.sanitize(mechanism), failure.getMessage());
-        if (failure.isProviderFault()) {
-            callback.onFailure(new BrokerError.Unavailable("the identity provider is unavailable; try again later"));
-            return;
+        if (!failure.isServerFault()) {
+            failures.increment();
         }
-        failures.increment();
-        callback.onFailure(failure.isMissingCredentials()
-                ? BrokerError.LoginRefused.MISSING_CREDENTIALS
-                : new BrokerError.LoginRefused("invalid user name or password"));
+        callback.onFailure(failure.toError());
     }
 }

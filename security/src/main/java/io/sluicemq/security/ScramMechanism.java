@@ -76,7 +76,8 @@ final class ScramMechanism implements SaslMechanism {
                     "unknown user, imported hash (use PLAIN) or password invalid for SASLprep");
         }
         if (!verified) {
-            throw new AuthenticationException(first.name(), "wrong password");
+            // The throttle must count all spellings that SASLprep maps to this user together.
+            throw new AuthenticationException(user.name(), "wrong password");
         }
         String signature = "v=" + ScramMessageParser.base64(hash.hmac(keys.serverKey(), authMessage));
         return new AuthenticationResult.Immediate(

@@ -11,11 +11,15 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** An immutable snapshot of all users and groups. */
 public final class UserAccountsSnapshot {
 
+    private static final AtomicLong VERSIONS = new AtomicLong();
+
+    private final long version = VERSIONS.incrementAndGet();
     private final Map<String, User> byName;
     /** Keyed by the name after SASLprep, for SCRAM. */
     private final Map<String, User> byPreparedName;
@@ -139,6 +143,11 @@ public final class UserAccountsSnapshot {
         return byPreparedName.get(preparedName);
     }
 
+    /** Differs between any two snapshots of this process. */
+    long version() {
+        return version;
+    }
+
     DecoyScramKeyGenerator decoys() {
         return decoys;
     }
@@ -162,7 +171,7 @@ public final class UserAccountsSnapshot {
         if (!decoys.isSlow()) {
             throw failure;
         }
-        return new AuthenticationResult.Deferred(credentials.name(), () -> {
+        return new AuthenticationResult.Deferred(credentials.name(), true, () -> {
             HashedPassword.verifyDecoy(decoys, credentials.name());
             throw failure;
         });
@@ -173,11 +182,13 @@ public final class UserAccountsSnapshot {
         byte[] password = Arrays.copyOfRange(
                 credentials.response(), credentials.passwordOffset(),
                 credentials.passwordOffset() + credentials.passwordLength());
-        if (expected.matchesCached(password)) {
+        boolean cached = expected.isCached();
+        if (cached && expected.matchesCached(password)) {
             return AuthenticationResult.success(user.admit(peer));
         }
-        return new AuthenticationResult.Deferred(user.name(), () -> {
-            if (!expected.matches(password, SaslPrep.prepareUtf8(password))) {
+        return new AuthenticationResult.Deferred(user.name(), cached, () -> {
+            // A login from another address may have verified the password meanwhile.
+            if (!expected.matchesCached(password) && !expected.matches(password, SaslPrep.prepareUtf8(password))) {
                 throw wrongPassword(user);
             }
             return new SaslStep.Success(user.admit(peer), null);

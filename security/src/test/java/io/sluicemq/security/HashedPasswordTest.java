@@ -12,15 +12,19 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
-import java.util.concurrent.RejectedExecutionException;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Logins of users with hashed passwords. */
@@ -33,17 +37,16 @@ class HashedPasswordTest {
     private static final int FEW_ITERATIONS = ScramKeys.MIN_ITERATIONS;
 
     private final Queue<Runnable> slow = new ArrayDeque<>();
-    private boolean full;
+    private final ResourceLedger places = new ResourceLedger(Resource.PASSWORD_HASHING, 512);
     private final SnapshotRef<UserAccountsSnapshot> users =
             new SnapshotRef<>(UserAccountsSnapshot.of(List.of(ann("pencil", UserAccess.ALL)), secret()));
-    private final SaslAuthenticator authenticator =
-            new SaslAuthenticator(users, false, NO_THROTTLING, new PasswordHashExecutor(task -> {
-                if (full) {
-                    throw new RejectedExecutionException("full");
-                }
-                slow.add(task);
-            }, () -> {}));
+    private SaslAuthenticator authenticator = authenticator(NO_THROTTLING);
     private final ManualLoop loop = ManualLoop.single();
+
+    private SaslAuthenticator authenticator(int failuresPerMinute) {
+        return new SaslAuthenticator(users, false, failuresPerMinute,
+                new VerificationQueue(places, () -> 1, slow::add));
+    }
 
     private static byte[] secret() {
         return new byte[] {1, 2, 3};
@@ -78,16 +81,20 @@ class HashedPasswordTest {
     }
 
     private Outcome plain(String name, String password) {
+        return plain(name, password, REMOTE);
+    }
+
+    private Outcome plain(String name, String password, Peer peer) {
         var outcome = new Outcome();
-        SaslExchange exchange = authenticator.begin("PLAIN", REMOTE, loop);
+        SaslExchange exchange = authenticator.begin("PLAIN", peer, loop);
         loop.run(() -> exchange.respond(("\0" + name + "\0" + password).getBytes(UTF_8), outcome));
         return outcome;
     }
 
     /** Runs the queued hashing tasks, then the event loop. */
     private int hash() {
-        int count = slow.size();
-        while (!slow.isEmpty()) {
+        int count = 0;
+        for (; !slow.isEmpty(); count++) {
             slow.poll().run();
         }
         loop.runAll();
@@ -160,9 +167,79 @@ class HashedPasswordTest {
     }
 
     @Test
-    void shouldRefuseWhenHashQueueIsFull() {
-        full = true;
-        assertThat(plain("ann", "pencil").refusal).isInstanceOf(BrokerError.LoginRefused.class);
+    void shouldHashOnceForConcurrentLoginsWithTheSamePassword() {
+        List<Outcome> logins = Stream.generate(() -> plain("ann", "pencil")).limit(200).toList();
+        Outcome wrong = plain("ann", "pen");
+
+        assertThat(hash()).isEqualTo(2);
+        assertThat(logins).allMatch(login -> login.principal().name().equals("ann"));
+        assertThat(wrong.refusal).isInstanceOf(BrokerError.LoginRefused.class);
+        assertThat(places.used()).isZero();
+    }
+
+    @Test
+    void shouldNotShareAVerificationAcrossAPasswordChange() {
+        plain("ann", "pencil");
+        succeed(UserAccountsSnapshot.of(List.of(ann("new", UserAccess.ALL)), secret()));
+        Outcome late = plain("ann", "pencil");
+        hash();
+        assertThat(late.refusal).isInstanceOf(BrokerError.LoginRefused.class);
+    }
+
+    @Test
+    void shouldAskTheLargestHolderToTryAgainAndServeOthersInTurn() {
+        HashedPassword password = HashedPassword.of("pencil", FEW_ITERATIONS, FEW_ITERATIONS);
+        succeed(UserAccountsSnapshot.of(
+                List.of(ann("pencil", UserAccess.ALL), User.stored("ben", password, false, UserAccess.ALL)), secret()));
+        List<Outcome> flood = IntStream.range(0, 512).mapToObj(i -> plain("ann", "guess" + i)).toList();
+        assertThat(flood.get(512 * 3 / 4).isOpen()).isTrue();
+        assertThat(flood.getLast().refusal).isInstanceOf(BrokerError.Unavailable.class);
+        assertThat(authenticator.failures()).isZero();
+
+        Outcome otherUser = plain("ben", "pencil");
+        Outcome otherAddress = plain("ann", "pencil", new Peer("192.0.2.8:1", false));
+        for (int i = 0; i < 4; i++) {
+            slow.remove().run();
+        }
+        loop.runAll();
+
+        assertThat(otherUser.principal().name()).isEqualTo("ben");
+        assertThat(otherAddress.principal().name()).isEqualTo("ann");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, 512", "true, 512", "true, 0"})
+    void shouldThrottleConcurrentGuesses(boolean cached, int capacity) {
+        authenticator = authenticator(2);
+        if (cached) {
+            plain("ann", "pencil");
+            hash();
+        }
+        places.capacity(capacity);
+        IntStream.range(0, 50).forEach(i -> plain("ann", "guess" + i));
+        Outcome correct = plain("ann", "pencil");
+        hash();
+        assertThat(correct.refusal).isInstanceOf(BrokerError.LoginRefused.class);
+    }
+
+    @Test
+    void shouldStopHashingARepeatedPasswordUntilTheAccountsChange() {
+        authenticator = authenticator(20);
+        plain("ann", "pencil");
+        hash();
+        int hashes = 0;
+        for (int i = 0; i < 100; i++) {
+            Outcome stale = plain("ann", "old");
+            hashes += hash();
+            assertThat(stale.refusal).isInstanceOf(BrokerError.LoginRefused.class);
+        }
+        assertThat(hashes).isEqualTo(10);
+        assertThat(plain("ann", "pencil").principal().name()).isEqualTo("ann");
+
+        succeed(UserAccountsSnapshot.of(List.of(ann("old", UserAccess.ALL)), secret()));
+        Outcome restored = plain("ann", "old");
+        hash();
+        assertThat(restored.principal().name()).isEqualTo("ann");
     }
 
     @ParameterizedTest

@@ -354,13 +354,41 @@ class SaslAuthenticatorIT {
     void shouldRefuseCorrectPasswordFromThrottledAddress() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 3; i++) {
-            assertRefused(login(strict, "PLAIN", plain("", "jürgen", "wrong"), REMOTE), "wrong password");
+            assertRefused(login(strict, "PLAIN", plain("", "jürgen", "wrong" + i), REMOTE), "wrong password");
         }
         assertRefused(login(strict, "PLAIN", plain("", "jürgen", "pässword"), REMOTE),
-                "too many recent failed logins from this address");
+                "too many recent failed logins of this user from this address");
         assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), LOCAL).principal).isNotNull();
         loop.advance(Duration.ofMinutes(1).toNanos());
         assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), REMOTE).principal).isNotNull();
+    }
+
+    @Test
+    void shouldGiveTheSameAnswerToAnyPasswordFromAnAddressThatTriesManyNames() {
+        var strict = new SaslAuthenticator(users, false, 3);
+        for (int i = 0; i < 10; i++) {
+            login(strict, "PLAIN", plain("", "user" + i, "123456"), REMOTE);
+        }
+        assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), REMOTE).refusal)
+                .isInstanceOf(BrokerError.Unavailable.class)
+                .isEqualTo(login(strict, "PLAIN", plain("", "jürgen", "wrong"), REMOTE).refusal);
+    }
+
+    @Test
+    void shouldThrottleScramGuessesForAllSpellingsOfAName() {
+        var strict = new SaslAuthenticator(users, false, 3);
+        assertThat(scram(strict, "guest", "guest").principal).isNotNull();
+        for (int i = 1; i <= 10; i++) {
+            assertThat(scram(strict, "guest" + "\u00ad".repeat(i), "old").principal).isNull();
+        }
+        assertRefused(scram(strict, "guest", "guest"), null);
+        assertThat(scram(strict, "jürgen", "pässword").principal).isNotNull();
+    }
+
+    private LoginResult scram(SaslAuthenticator asked, String name, String password) {
+        var client = new ScramClient("SHA-256", name, password, "nonce");
+        SaslExchange exchange = asked.begin("SCRAM-SHA-256", LOCAL, loop);
+        return respond(exchange, client.last(respond(exchange, client.first()).challenge));
     }
 
     @Test
@@ -368,11 +396,11 @@ class SaslAuthenticatorIT {
         var strict = new SaslAuthenticator(users, false, 1);
         assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE), "unknown user");
         assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE),
-                "too many recent failed logins from this address");
+                "too many recent failed logins of this user from this address");
 
         users.publish(users.get().withShardUser(new User(ShardNetwork.USER, "secret", false, UserAccess.ALL)));
         assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE),
-                "too many recent failed logins from this address");
+                "too many recent failed logins of this user from this address");
         assertThat(login(strict, "PLAIN", plain("", ShardNetwork.USER, "secret"), REMOTE).principal).isNotNull();
     }
 

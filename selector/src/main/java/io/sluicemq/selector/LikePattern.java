@@ -9,13 +9,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * An immutable LIKE pattern: a sequence of segments separated by {@code %}. The first and last segments are anchored,
  * and each other segment matches at its earliest position. Matching takes linear time unless such an inner segment
- * contains {@code _}; see {@link #passes}.
+ * contains {@code _} and is longer than 64 characters; see {@link #passes}.
  */
 final class LikePattern {
 
     private static final int ONE = -1;
     private static final int MANY = -2;
     private static final int NO_MATCH = -1;
+    private static final int[] NO_ALPHABET = {};
+    private static final long[] NO_MASKS = {};
 
     private final Segment[] segments;
 
@@ -64,7 +66,7 @@ final class LikePattern {
     int passes() {
         int passes = 0;
         for (int i = 1; i < segments.length - 1; i++) {
-            passes = Math.max(passes, segments[i].fallback == null ? segments[i].parts.length : 2);
+            passes = Math.max(passes, segments[i].isLinear() ? 2 : segments[i].parts.length);
         }
         return passes;
     }
@@ -87,12 +89,44 @@ final class LikePattern {
         /** The Knuth-Morris-Pratt failure function; null if the segment contains a wildcard. */
         private final int @Nullable [] fallback;
 
+        /** The distinct parts of a short segment with a wildcard, which sorts first; otherwise empty. */
+        private int[] alphabet = NO_ALPHABET;
+
+        /** The positions of each part of the alphabet, as bits. */
+        private long[] masks = NO_MASKS;
+
         Segment(int[] parts) {
             this.parts = parts;
             fallback = Arrays.stream(parts).anyMatch(part -> part == ONE) ? null : new int[parts.length];
             for (int i = 1; fallback != null && i < parts.length; i++) {
                 fallback[i] = advance(fallback[i - 1], parts[i]);
             }
+            if (fallback == null && isLinear()) {
+                alphabet = Arrays.stream(parts).sorted().distinct().toArray();
+                masks = new long[alphabet.length];
+                for (int i = 0; i < parts.length; i++) {
+                    masks[Arrays.binarySearch(alphabet, parts[i])] |= 1L << i;
+                }
+            }
+        }
+
+        boolean isLinear() {
+            return fallback != null || parts.length <= Long.SIZE;
+        }
+
+        /** The shift-and algorithm: bit {@code i} of the state is set if the first {@code i + 1} parts match. */
+        private int findBitParallel(String text, int from) {
+            long state = 0;
+            for (int at = from; at < text.length();) {
+                int character = text.codePointAt(at);
+                at += Character.charCount(character);
+                int index = Arrays.binarySearch(alphabet, character);
+                state = ((state << 1) | 1) & (masks[0] | masks[Math.max(0, index)]);
+                if (state >>> (parts.length - 1) != 0) {
+                    return at;
+                }
+            }
+            return NO_MATCH;
         }
 
         /** Returns the length of the matched prefix after one more character. */
@@ -122,6 +156,9 @@ final class LikePattern {
 
         /** Returns the end of the first match at or after {@code from}, or NO_MATCH. The segment is not empty. */
         int find(String text, int from) {
+            if (masks.length > 0) {
+                return findBitParallel(text, from);
+            }
             int matched = 0;
             int end = NO_MATCH;
             for (int at = from; end == NO_MATCH && at < text.length();) {

@@ -1,6 +1,7 @@
 package io.sluicemq.selector;
 
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.SelectorTooComplexException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,9 @@ public final class SelectorCompiler {
     /** The maximum nesting depth of parentheses, NOT and signs, which prevents stack overflow. */
     public static final int MAX_DEPTH = 100;
 
+    /** How often a selector may read a property's value. One evaluation is never interrupted, so this bounds a pause. */
+    public static final int MAX_PASSES = 128;
+
     private SelectorCompiler() {}
 
     /**
@@ -42,6 +46,20 @@ public final class SelectorCompiler {
         SelectorParser parser =
                 new SelectorParser(text.substring(convertsText ? MessageFilter.CONVERT_TEXT.length() : 0));
         SelectorExpression condition = parser.parse();
-        return new CompiledSelector(text, condition, parser.passes(), parser.cacheSize(), convertsText);
+        return new CompiledSelector(text, condition, parser.passes(), parser.searched(), convertsText);
+    }
+
+    /**
+     * Returns a result of {@link #parse} that may be used for a new consumer, subscription, binding or search.
+     *
+     * @throws SelectorTooComplexException if the selector exceeds {@link #MAX_PASSES}
+     */
+    public static @Nullable MessageFilter checkComplexity(@Nullable MessageFilter selector) {
+        if (selector instanceof CompiledSelector compiled && compiled.passes() > MAX_PASSES) {
+            throw new SelectorTooComplexException("invalid selector: it is too complex, because its LIKE patterns and"
+                    + " comparisons of two properties read a value " + compiled.passes() + " times; the limit is "
+                    + MAX_PASSES, compiled);
+        }
+        return selector;
     }
 }

@@ -46,7 +46,7 @@ final class SelectorParser {
     private int depth;
     private long passes;
     private final Map<String, IdentifierExpression> identifiers = new HashMap<>();
-    private int cacheSize;
+    private final Set<String> searched = new HashSet<>();
 
     SelectorParser(String text) throws InvalidSelectorException {
         this.lexer = new SelectorLexer(text);
@@ -64,11 +64,11 @@ final class SelectorParser {
 
     /** See {@link CompiledSelector#passes}. Valid after {@link #parse}. */
     long passes() {
-        return passes + identifiers.size();
+        return passes;
     }
 
-    int cacheSize() {
-        return cacheSize;
+    List<String> searched() {
+        return List.copyOf(searched);
     }
 
     // ---- conditions
@@ -129,7 +129,8 @@ final class SelectorParser {
                     && (left.type() == Type.BOOLEAN || right.type() == Type.BOOLEAN)) {
                 expect(left.type(), right, position);
             }
-            if (left instanceof IdentifierExpression && right instanceof IdentifierExpression) {
+            if (left instanceof IdentifierExpression(String name) && right instanceof IdentifierExpression) {
+                searched.add(name);
                 passes++; // the selector's length bounds every other comparison
             }
             return new ComparisonExpression(left, operator, right);
@@ -197,6 +198,9 @@ final class SelectorParser {
             throw new InvalidSelectorException("the LIKE pattern ends with its escape character", position);
         }
         passes += pattern.passes();
+        if (pattern.passes() > 0) {
+            searched.add(identifier.name());
+        }
         return new LikeExpression(identifier, negated, pattern);
     }
 
@@ -334,14 +338,7 @@ final class SelectorParser {
             throw new InvalidSelectorException(
                     token.description() + " is not a header field that selectors can use", token.position());
         }
-        IdentifierExpression identifier = identifiers.get(name);
-        if (identifier == null) {
-            identifier = new IdentifierExpression(name, identifiers.size());
-            identifiers.put(name, identifier);
-        } else {
-            cacheSize = Math.max(cacheSize, identifier.index() + 1);
-        }
-        return identifier;
+        return identifiers.computeIfAbsent(name, IdentifierExpression::new);
     }
 
     // ---- types

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class LikePatternTest {
 
@@ -40,8 +42,18 @@ class LikePatternTest {
     }
 
     @Test
-    void shouldCountPropertyLookupsAndWildcardSearchesAsPasses() throws InvalidSelectorException {
+    void shouldCountPropertyComparisonsAndWildcardSearchesAsPasses() throws InvalidSelectorException {
         CompiledSelector selector = (CompiledSelector) SelectorCompiler.parse("a = b OR a LIKE '%a_a_b%'");
-        assertThat(selector.passes()).isEqualTo(3 + 5);
+        assertThat(selector.passes()).isEqualTo(1 + 2);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"63, 2", "64, 2", "65, 65"})
+    void shouldSearchForLongSegmentsWithWildcards(int length, int passes) {
+        LikePattern pattern = LikePattern.of("%a" + "_".repeat(length - 2) + "b%", -1);
+
+        assertThat(pattern.matches("a".repeat(length - 1) + "bc")).isTrue();
+        assertThat(pattern.matches("c" + "a".repeat(length - 2) + "bc")).isFalse();
+        assertThat(pattern.passes()).isEqualTo(passes);
     }
 }

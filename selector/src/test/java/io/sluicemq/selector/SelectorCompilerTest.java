@@ -278,7 +278,7 @@ class SelectorCompilerTest {
 
         assertThat(SelectorCompiler.parse(text).matches(large)).isTrue();
         assertThat(lookups).containsExactly("id", "absent");
-        assertThat(SelectorCompiler.parse(text).cost(large)).isEqualTo(text.length() + 200_000L);
-        assertThat(SelectorCompiler.parse("a = b OR b = a").cost(large)).isGreaterThan(400_000);
+        assertThat(SelectorCompiler.parse(text).cost(large)).isEqualTo(text.length() + 100_000L);
+        assertThat(SelectorCompiler.parse("a = b OR b = a").cost(large)).isGreaterThan(300_000);
     }
 }

@@ -64,6 +64,21 @@ public final class AddressOptions {
         return with(AddressConfigKeys.PAGE_LIMIT_BYTES, bytes);
     }
 
+    /** Limits the messages of all producers of each address together. */
+    public AddressOptions maxPublishRate(long messagesPerSecond) {
+        return with(AddressConfigKeys.MAX_PUBLISH_RATE, messagesPerSecond);
+    }
+
+    /** Like {@link #maxPublishRate}, for the size of the headers and bodies. */
+    public AddressOptions maxPublishByteRate(long bytesPerSecond) {
+        return with(AddressConfigKeys.MAX_PUBLISH_BYTE_RATE, bytesPerSecond);
+    }
+
+    /** Limits the deliveries to all consumers of each queue together. */
+    public AddressOptions maxDispatchRate(long messagesPerSecond) {
+        return with(AddressConfigKeys.MAX_DISPATCH_RATE, messagesPerSecond);
+    }
+
     /** Rejects a publish that has been blocked for this long. At least one second. */
     public AddressOptions blockTimeout(Duration timeout) {
         return with(AddressConfigKeys.BLOCK_TIMEOUT, timeout);

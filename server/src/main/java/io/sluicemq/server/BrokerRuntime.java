@@ -11,6 +11,8 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
@@ -28,6 +30,7 @@ import io.sluicemq.transport.ClientPolicy;
 import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.TcpListener;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
@@ -36,6 +39,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -61,6 +65,8 @@ final class BrokerRuntime {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
+    private final ResourceRegistry resources = new ResourceRegistry();
+    private final SocketBudget sockets;
     private final ManagementEndpoints management;
     private @Nullable DataDirectory data;
 
@@ -79,7 +85,9 @@ final class BrokerRuntime {
 
     private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
         this.started = started;
-        this.management = new ManagementEndpoints(this, started);
+        NetworkPlan network = NetworkPlan.ofProcess(started);
+        this.sockets = new SocketBudget(network.sockets(), resources);
+        this.management = new ManagementEndpoints(this, started, network.httpConnections());
     }
 
     static BrokerRuntime start(ReloadableConfig.LoadedConfig loaded) {
@@ -114,6 +122,7 @@ final class BrokerRuntime {
 
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
+        users.authenticator().registerResources(resources);
         if (started.shards() != null) {
             users.setShardSecret(started.shards().secret());
         }
@@ -143,7 +152,7 @@ final class BrokerRuntime {
         List<String> held = started.shards() == null
                 ? config.virtualHosts()
                 : engine.unplacedVirtualHosts(config, settings().documents().readShard(started.shards().list()));
-        engine.start(config, held, cluster, users().authenticator(), failures, onJournalFailed);
+        engine.start(config, held, cluster, users().authenticator(), sockets, failures, onJournalFailed);
     }
 
     /**
@@ -235,7 +244,7 @@ final class BrokerRuntime {
             ClientPolicy clients, String key) {
         LimitsConfig limits = config().limits();
         ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
-        ListenerOptions options = defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
+        ListenerOptions options = defaults.withMaxConnections(limits.maxConnections())
                 .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout())
                 .withSecurity(tls, clients);
         try {
@@ -244,6 +253,10 @@ final class BrokerRuntime {
             String hint = Objects.requireNonNull(e.getMessage()).endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
+    }
+
+    SocketBudget sockets() {
+        return sockets;
     }
 
     ShardTunnel shardTunnel() {
@@ -293,6 +306,18 @@ final class BrokerRuntime {
             LOG.debug("Cannot read the file permissions of {}: {}", file, e.toString());
             return false;
         }
+    }
+
+    /** The resources that belong to the process. Each engine has its own registry for the others. */
+    ResourceRegistry resources() {
+        return resources;
+    }
+
+    List<ResourceUsage> resourceUsage() {
+        List<ResourceUsage> all = new ArrayList<>(resources.usage());
+        serving().ifPresent(current -> all.addAll(current.engine().resources().usage()));
+        all.sort(Comparator.comparing(ResourceUsage::resource));
+        return all;
     }
 
     ServerConfig config() {

@@ -63,7 +63,8 @@ final class ClusterNode implements ClusterListener {
         this.runtime = runtime;
         this.config = config;
         this.loops = new NettyLoopGroup(
-                Math.ceilDiv(runtime.config().ioThreads(), 2), SocketIoBackend.preferred(), failures, Duration.ZERO);
+                Math.ceilDiv(runtime.config().ioThreads(), 2), SocketIoBackend.preferred(), failures, Duration.ZERO,
+                runtime.sockets());
         this.blocks = new ClusterBlockRecorder(loops.get(0), this::admin);
         blocks.setLeaderless(true);
     }

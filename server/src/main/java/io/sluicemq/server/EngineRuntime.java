@@ -36,6 +36,7 @@ import io.sluicemq.shard.control.ShardMesh;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.NettyLoopGroup;
+import io.sluicemq.transport.SocketBudget;
 import io.sluicemq.transport.SocketIoBackend;
 import io.sluicemq.transport.TcpConnector;
 import io.sluicemq.transport.handover.HandoverService;
@@ -122,9 +123,11 @@ final class EngineRuntime {
             List<String> held,
             CoreClusterView cluster,
             SaslAuthenticator authenticator,
+            SocketBudget sockets,
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
-        loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
+        loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay(),
+                sockets);
         virtualHosts.addAll(config.virtualHosts());
         ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, cluster, this::links);
         BrokerConfig brokerConfig = new BrokerConfig(held, config.limits().messageMemory())
@@ -142,9 +145,9 @@ final class EngineRuntime {
         });
         engine.startTrafficHistory();
         engine.hostLimits(config.hostLimits());
-        engine.topologyMemory().limit(config.limits().topologyMemory());
-        engine.connectionMemory().limit(config.limits().connectionMemory());
-        engine.blockedPublishDisk().limit(withinStorage(config, config.limits().blockedPublishDisk(), 8));
+        engine.topologyMemory().capacity(config.limits().topologyMemory());
+        engine.connectionMemory().capacity(config.limits().connectionMemory());
+        engine.blockedPublishDisk().capacity(withinStorage(config, config.limits().blockedPublishDisk(), 8));
         operations = engine.operations(Amqp091MessageFormat::message);
         management = new PeerManagement(operations, engine.brokerId(), ProductVersion.get(), CoreProvider::toSelector);
         engine.startServices(Amqp10MessageFormat::message, management);

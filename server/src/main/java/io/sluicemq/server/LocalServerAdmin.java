@@ -31,6 +31,7 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
 import io.sluicemq.transport.NettyLoopGroup;
@@ -99,6 +100,11 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public CompletableFuture<ServerMetricsSnapshot> metrics() {
         return metrics.collect();
+    }
+
+    @Override
+    public List<ResourceUsage> resources() {
+        return broker.resourceUsage();
     }
 
     @Override

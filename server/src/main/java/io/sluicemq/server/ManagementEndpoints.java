@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.console.ConsoleHttpRoutes;
 import io.sluicemq.management.http.HttpApi;
@@ -39,6 +40,7 @@ final class ManagementEndpoints {
     private final BrokerRuntime runtime;
     private final ShardTunnel shardTunnel = new ShardTunnel();
     private final ReloadableConfig.LoadedConfig started;
+    private final int httpConnections;
     /** Null without a data directory. */
     private @Nullable AdminSocket admin;
     /** Null if HTTP is disabled, as is the next field. */
@@ -50,7 +52,8 @@ final class ManagementEndpoints {
     /** Created on first use. The admin socket and forwarded requests need it even if HTTP is disabled. */
     private volatile @Nullable HttpApi api;
 
-    ManagementEndpoints(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
+    ManagementEndpoints(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started, int httpConnections) {
+        this.httpConnections = httpConnections;
         this.runtime = runtime;
         this.started = started;
     }
@@ -87,12 +90,13 @@ final class ManagementEndpoints {
             return;
         }
         HttpOptions options = defaultOptions();
-        options = options.withLimits(config.maxConnections(), options.maxRequests(), config.maxRequestSize())
+        options = options.withLimits(httpConnections, options.maxRequests(), config.maxRequestSize())
                 .withTimeouts(config.requestTimeout(), options.responseTimeout())
                 .withTls(started.httpTls() == null ? null : toHttpTls(started.httpTls()));
         metrics = new MetricsHttpRoutes(operations, server, config.metrics());
         try {
             http = HttpServer.open(options, () -> api(operations, server)::respond);
+            runtime.resources().register(Resource.HTTP_CONNECTIONS, http::connectionUsage);
         } catch (IOException e) {
             throw new StartupException(
                     "cannot listen on " + config.address() + " for HTTP: " + e.getMessage()

@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import io.sluicemq.server.config.declaration.PolicyMapper;
 import io.sluicemq.store.Journal;
@@ -56,11 +57,13 @@ final class ServerMetricsCollector {
                 .collect(Collectors.groupingBy(PolicyDefinition::virtualHost)).values().stream()
                 .map(each -> new PolicyMetrics(each.size(), PolicyMapper.characters(each)))
                 .toList();
+        List<ResourceUsage> resources = runtime.resourceUsage();
         return loops.readDelays().thenCombine(links, (delays, status) -> new ServerMetricsSnapshot(
                 counted, runtime.users().authenticator().failures(), runtime.failedTasks(), loops.bufferBytes(),
                 MessageIdAliases.sizeBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
-                journal.map(each -> of(each)), status, policies, runtime.users().authenticator().external().status()));
+                journal.map(each -> of(each)), status, policies, runtime.users().authenticator().external().status(),
+                resources));
     }
 
     private static ListenerMetrics of(ListenerCounters counters) {

@@ -171,6 +171,7 @@ class LargeQueueListingIT {
                 "links", Proxy.newProxyInstance(
                         BridgeAdmin.class.getClassLoader(), new Class<?>[] {BridgeAdmin.class},
                         (proxy, method, arguments) -> CompletableFuture.completedFuture(List.of())),
+                "resources", List.of(),
                 "login", CompletableFuture.completedFuture(new AdminLogin(ANN.user(), Optional.of(AdminRole.MONITOR))));
         return (ServerAdmin) Proxy.newProxyInstance(
                 ServerAdmin.class.getClassLoader(), new Class<?>[] {ServerAdmin.class},

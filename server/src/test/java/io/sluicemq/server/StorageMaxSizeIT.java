@@ -47,7 +47,7 @@ class StorageMaxSizeIT {
             publisher.confirmSelect();
             CompletableFuture<Void> confirmed = publish(publisher);
 
-            assertThat(states.poll(30, TimeUnit.SECONDS)).contains("storage.max-size");
+            assertThat(states.poll(30, TimeUnit.SECONDS)).containsAnyOf("share of the disk", "storage.max-size");
             assertThat(confirmed).isNotDone();
             Channel consumer = consuming.createChannel();
             int taken = 0;

@@ -5,13 +5,14 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the segment to compact. Normally only sparse segments are worth the copying. While the journal is full,
- * producers are blocked anyway, so any segment with a tenth to gain qualifies. Confined to the housekeeping thread.
+ * Chooses the segment to compact. Normally only sparse segments are worth the copying. While space is short,
+ * producers would be blocked otherwise, so any segment with a tenth to gain qualifies. Confined to the housekeeping thread.
  */
 final class CompactionPolicy {
 
     private static final double FULL_THRESHOLD = 0.9;
 
+    private static final double MAX_UNUSED_RATIO = 0.25;
     private static final int COPY_OVERHEAD_BYTES =
             JournalRecordFormat.HEADER_BYTES + JournalRecordFormat.MOVED_PREFIX_BYTES;
 
@@ -30,7 +31,7 @@ final class CompactionPolicy {
      * @param capacityBytes the space available for copies from a segment that is not {@link #isSparse sparse}
      */
     @Nullable
-    JournalSegment select(long replayStart, boolean full, long capacityBytes) {
+    JournalSegment select(long replayStart, boolean spaceIsShort, long capacityBytes) {
         retainedAfterScan.keySet().removeIf(each -> each.deleted);
         JournalSegment best = null;
         long totalGain = 0;
@@ -51,7 +52,7 @@ final class CompactionPolicy {
             return best;
         }
         // A smaller gain frees no file. It is typical of a queue that is being drained in order.
-        return full && totalGain >= options.segmentBytes() && liveBytes(best) <= capacityBytes ? best : null;
+        return spaceIsShort && totalGain >= options.segmentBytes() && liveBytes(best) <= capacityBytes ? best : null;
     }
 
     boolean isSparse(JournalSegment segment) {
@@ -67,8 +68,11 @@ final class CompactionPolicy {
 
     /** The bytes that compacting the segment would free, or 0 if they are too few. Thread-safe. */
     static long gainBytes(JournalSegment segment) {
-        long cost = Math.max(
-                liveBytes(segment), segment.retainedBytes() + segment.retainedRecords() * COPY_OVERHEAD_BYTES);
+        // The copies would leave a similar part of their segments unused.
+        double unused = Math.min(MAX_UNUSED_RATIO,
+                (double) (SegmentHeader.BYTES + segment.unusedEndBytes) / segment.sizeBytes());
+        long copyBytes = segment.retainedBytes() + segment.retainedRecords() * COPY_OVERHEAD_BYTES;
+        long cost = Math.max(liveBytes(segment), (long) (copyBytes / (1 - unused)));
         return cost < FULL_THRESHOLD * segment.sizeBytes() ? segment.sizeBytes() - cost : 0;
     }
 

@@ -35,6 +35,11 @@ public final class CompactionRecordBatch {
         kept[index] = true;
     }
 
+    /** Reverses {@link #keep} for a record that must stay where it is. */
+    public void skip(int index) {
+        kept[index] = false;
+    }
+
     /** Completes the batch. All {@link #keep} calls must happen before this call. */
     public void complete() {
         completed = true;

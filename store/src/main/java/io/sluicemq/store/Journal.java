@@ -9,6 +9,7 @@ import io.sluicemq.store.disk.DiskRevokedException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -40,6 +41,8 @@ public final class Journal {
 
     private static final long FULL_LOG_INTERVAL_NANOS = 10_000_000_000L;
 
+    /** How often the draining of a segment is reported while space is short. */
+    private static final int RELEASE_STEPS = 16;
     /** Per event type and interval. */
     private static final int MAX_WARNINGS = 5;
     private static final long WARNING_INTERVAL_NANOS = 10_000_000_000L;
@@ -52,7 +55,9 @@ public final class Journal {
     private final RecoveryReport report;
     private final ActiveSegmentList segments;
     private final JournalTail tail;
+    private final JournalSpace space;
     private final JournalWriter writer;
+    private final SegmentRecycler recycler;
     private final CheckpointWriter checkpointer;
     private final List<JournalReader> readers = new ArrayList<>();
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
@@ -60,6 +65,7 @@ public final class Journal {
     private final Map<LogEvent, LogRateLimiter> logLimiters = new ConcurrentHashMap<>();
     private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
     private final ChunkIndex chunks = new ChunkIndex(this);
+    private final AtomicReference<@Nullable Runnable> releaseListener = new AtomicReference<>();
     private volatile long durable;
     private volatile boolean housekeeperAwaitsSync;
     private volatile Consumer<IOException> readFailureListener = failure -> {};
@@ -83,12 +89,14 @@ public final class Journal {
         this.report = recovery.report();
         this.segments = new ActiveSegmentList(recovery.segments());
         this.tail = new JournalTail(options, segments, recovery.last(), recovery.end());
+        this.space = new JournalSpace(segments, tail, options);
         this.tail.setListeners(this::signalCapacity, this::wakeHousekeeper);
         if (recovery.spare() != null) {
             tail.offerSpare(recovery.spare());
         }
         this.writer = new JournalWriter(this, disk, options, workers, tail, recovery.end());
         this.checkpointer = new CheckpointWriter(this, disk, recovery.checkpoints(), recovery.corruptCheckpoints());
+        this.recycler = new SegmentRecycler(this, disk, options.segmentBytes(), workers.nanoTime());
         this.durable = recovery.end();
         for (int i = 0; i < options.readers(); i++) {
             readers.add(new JournalReader(this, disk, segments, options));
@@ -132,7 +140,9 @@ public final class Journal {
                     report.shortenedFile(), disk.location(), report.end());
         }
         recovery.prepare(options, newId);
-        return new Journal(disk, options, workers, recovery);
+        Journal journal = new Journal(disk, options, workers, recovery);
+        journal.space.measure(disk.usableBytes());
+        return journal;
     }
 
     public RecoveryReport recovery() {
@@ -285,14 +295,38 @@ public final class Journal {
         if (segment.hasLinks) {
             chunks.unlink(position, records);
         }
+        if (releaseListener.get() != null && releaseListener.getAndSet(null) instanceof Runnable listener) {
+            listener.run();
+        }
         double sparse = options.compactionThreshold() * segment.sizeBytes();
         boolean isSparseNow = left < sparse && left + payloadBytes >= sparse;
+        long releaseStep = isFull() ? SegmentHeader.BYTES : segment.sizeBytes() / RELEASE_STEPS;
         boolean reclaimable = segment.retainedRecords() == 0
-                || isFull() && left / SegmentHeader.BYTES != (left + payloadBytes) / SegmentHeader.BYTES;
+                || isShortOfSpace() && left / releaseStep != (left + payloadBytes) / releaseStep;
         if (isSparseNow || reclaimable) {
             wakeHousekeeper();
         }
         return reclaimable;
+    }
+
+    /** Runs {@code listener} once, on the thread that next releases a record. It replaces an earlier one. */
+    public void onNextRelease(Runnable listener) {
+        releaseListener.set(listener);
+    }
+
+    /**
+     * Keeps a retained record on disk, even after its release, until no checkpoint that has begun by now is in use. This is
+     * for records that recovery reads because a checkpoint refers to them.
+     */
+    public void keepForCheckpoints(long position) {
+        Objects.requireNonNull(segments.find(position)).keepUntil(end() + 1);
+    }
+
+    /** Returns the start of each segment that is {@linkplain #keepForCheckpoints kept} for a retained checkpoint. */
+    public long[] keptSegments() {
+        long checkpoint = checkpointer.replayStart();
+        return Arrays.stream(segments.all()).filter(each -> each.neededUntil() > Math.max(each.end, checkpoint))
+                .mapToLong(each -> each.start).toArray();
     }
 
     /** Protects the selected segments that have a retained record now, or receive a record later. */
@@ -307,8 +341,18 @@ public final class Journal {
         long retained = segmentUsage().stream().mapToLong(SegmentUsage::retainedBytes).sum();
         long allocated =
                 segmentUsage().stream().mapToLong(each -> each.end - each.start).sum() + options.segmentBytes();
-        long limit = Math.min(disk.usableBytes(), Long.MAX_VALUE / 2) - options.diskFreeLimitBytes() + allocated;
+        long limit = Math.min(disk.usableBytes(), Long.MAX_VALUE / 2) - options.diskFreeLimitBytes() + allocated
+                + recyclableBytes();
         return Math.max(0, (options.maxBytes() == 0 ? limit : Math.min(limit, options.maxBytes())) - retained);
+    }
+
+    /** The size of the freed segments that await reuse. They count as free space. */
+    public long recyclableBytes() {
+        return recycler.bytes();
+    }
+
+    SegmentRecycler recycler() {
+        return recycler;
     }
 
     void unpin(SegmentPin pin) {
@@ -332,6 +376,24 @@ public final class Journal {
     public CorruptJournalException corruptionAt(long position, String detail) {
         long start = segments.expectedStart(position);
         return new CorruptJournalException(disk.location(), SegmentHeader.fileName(start), position - start, detail);
+    }
+
+    public JournalSpace space() {
+        return space;
+    }
+
+    /** Whether the journal is full or nearly so. Space is then reclaimed promptly, also from dense segments. */
+    public boolean isShortOfSpace() {
+        return space.isShort() || isFull();
+    }
+
+    /** Whether the journal is full, and the disk has no space to renew its reserve. */
+    public boolean isReserveLow() {
+        return isFull() && space.renewableBytes() == 0;
+    }
+
+    void onSpaceChanged() {
+        clients.forEach(JournalClient::spaceChanged);
     }
 
     boolean isFull() {
@@ -374,7 +436,7 @@ public final class Journal {
 
     /**
      * The size of segments that can be reclaimed once the older checkpoint covers them: those without live records and,
-     * while the journal is full, those worth compacting.
+     * while space is short, those worth compacting.
      */
     public long bytesAwaitingCheckpoint() {
         long replayStart = checkpointer.replayStart();
@@ -382,8 +444,9 @@ public final class Journal {
         long bytes = 0;
         for (JournalSegment segment : segments.all()) {
             boolean reclaimable = segment.isIdle()
-                    || isFull() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
-            if (segment.end > replayStart && segment.end <= end && reclaimable) {
+                    || isShortOfSpace() && compactor != null && CompactionPolicy.gainBytes(segment) > 0;
+            long neededUntil = segment.isIdle() ? segment.neededUntil() : segment.end;
+            if (neededUntil > replayStart && segment.end <= end && reclaimable) {
                 bytes += segment.sizeBytes();
             }
         }
@@ -400,12 +463,22 @@ public final class Journal {
         return writer.syncBytes();
     }
 
-    long claim(int bytes, RecordReservation claim, boolean reserved) {
+    long claim(int bytes, RecordReservation claim, ClaimPriority priority) {
         JournalState.Kind kind = state.get().kind();
-        if (kind == JournalState.Kind.OPEN || reserved && kind == JournalState.Kind.FULL) {
-            return tail.claim(bytes, claim);
+        boolean reserved = priority != ClaimPriority.NORMAL;
+        if (kind != JournalState.Kind.OPEN && !(reserved && kind == JournalState.Kind.FULL)) {
+            return JournalClient.NO_CAPACITY;
         }
-        return JournalClient.NO_CAPACITY;
+        if (tail.spare() == null) {
+            long left = tail.unclaimedBytes() - bytes;
+            if (reserved && left < options.segmentBytes() / 2) {
+                tail.requestReserve();
+            }
+            if (left < priority.headroomBytes(options.segmentBytes())) {
+                return JournalClient.NO_CAPACITY;
+            }
+        }
+        return tail.claim(bytes, claim);
     }
 
     void read(JournalReadRequest request) {

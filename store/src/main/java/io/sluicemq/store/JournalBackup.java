@@ -20,7 +20,8 @@ import java.util.stream.Stream;
 /**
  * Copies a journal that may be in use, without the writer's cooperation. The copy equals what a crash would have left.
  *
- * <p>All files are opened first, so that they stay readable if the writer deletes them. The end of the copy is chosen
+ * <p>All files are opened first, so that they stay readable if the writer deletes them. Segments are also locked, so
+ * that the writer does not recycle them. The end of the copy is chosen
  * afterwards. The records that allowed any earlier deletion are therefore before the end, and so is everything that
  * the checkpoints reflect. Data before the end never changes.
  */
@@ -34,7 +35,7 @@ public final class JournalBackup implements Closeable {
     }
 
     private final Path directory;
-    private final Disk disk;
+    private final FileSystemDisk disk;
     private final NavigableMap<Long, DiskFile> segments = new TreeMap<>();
     private final NavigableMap<String, DiskFile> checkpoints = new TreeMap<>();
     private long journalId;
@@ -111,7 +112,7 @@ public final class JournalBackup implements Closeable {
             for (String name : list()) {
                 long start = SegmentHeader.startOf(name);
                 if (start >= 0 && !segments.containsKey(start)) {
-                    segments.put(start, disk.openReadOnly(name));
+                    segments.put(start, disk.openProtected(name));
                 }
             }
             // Segments in the replay range of a checkpoint are kept for as long as it is one of the latest two.

@@ -57,18 +57,23 @@ public final class JournalClient {
      * @throws IllegalArgumentException if the payload exceeds the maximum record size
      */
     public long claim(int payloadBytes) {
-        return claim(payloadBytes, false);
+        return claim(payloadBytes, ClaimPriority.NORMAL);
     }
 
     /**
      * Like {@link #claim}, for records that free space, such as acknowledgements and deletions. Succeeds on a full disk
-     * as long as the preallocated segments last.
+     * as long as the {@linkplain JournalSpace reserve} lasts.
      */
     public long claimReserved(int payloadBytes) {
-        return claim(payloadBytes, true);
+        return claim(payloadBytes, ClaimPriority.RESERVED);
     }
 
-    private long claim(int payloadBytes, boolean reserved) {
+    /** Like {@link #claimReserved}, for a small record that frees many others. Only it may use the end of the reserve. */
+    public long claimForDeletion(int payloadBytes) {
+        return claim(payloadBytes, ClaimPriority.DELETION);
+    }
+
+    private long claim(int payloadBytes, ClaimPriority priority) {
         assert loop.isCurrent() : "journal client used outside its event loop";
         if (claimedPayload != NO_CLAIM) {
             throw new IllegalStateException("the previous journal record was neither committed nor aborted");
@@ -78,11 +83,11 @@ public final class JournalClient {
                     "journal record size " + payloadBytes + " is outside 0.." + journal.options().maxRecordBytes());
         }
         int bytes = JournalRecordFormat.recordBytes(payloadBytes);
-        long position = journal.claim(bytes, claim, reserved);
+        long position = journal.claim(bytes, claim, priority);
         if (position == NO_CAPACITY) {
             // Retry after setting the flag, so that capacity freed in between is not missed.
             awaitsCapacity = true;
-            position = journal.claim(bytes, claim, reserved);
+            position = journal.claim(bytes, claim, priority);
             if (position == NO_CAPACITY) {
                 return NO_CAPACITY;
             }
@@ -196,6 +201,11 @@ public final class JournalClient {
             awaitsCapacity = false;
             loop.execute(capacityEvent);
         }
+    }
+
+    /** Called by the housekeeping thread. */
+    void spaceChanged() {
+        loop.execute(listener::onSpaceChanged);
     }
 
     /** Called by the journal's threads. */

@@ -179,7 +179,7 @@ final class JournalCompactor {
             unreadable.forEach(each -> each.rescanRequested = true);
             unreadable.clear();
         }
-        segment = policy.select(replayStart, journal.isFull(), capacityBytes());
+        segment = policy.select(replayStart, journal.isShortOfSpace(), capacityBytes());
         if (segment == null) {
             return unreadable.isEmpty() ? JournalWorkerScheduler.UNTIL_WOKEN : unreadableRetryAt - now;
         }
@@ -209,8 +209,9 @@ final class JournalCompactor {
     }
 
     private long capacityBytes() {
-        return diskExhausted && tail.spare() == null
-                ? tail.lastSegment().end - tail.claimedEnd() - options.segmentBytes() / RESERVE_DIVISOR
+        JournalSpace space = journal.space();
+        return diskExhausted && !(tail.spare() instanceof JournalSegment spare && !spare.isReserve)
+                ? space.reserveBytes() + space.renewableBytes() - options.segmentBytes() / RESERVE_DIVISOR
                 : Long.MAX_VALUE;
     }
 
@@ -309,7 +310,7 @@ final class JournalCompactor {
             int length = JournalRecordFormat.MOVED_PREFIX_BYTES + payloads.get(copied).limit();
             int bytes = JournalRecordFormat.recordBytes(length);
             JournalSegment last = tail.lastSegment();
-            long position = journal.claim(bytes, claim, true);
+            long position = journal.claim(bytes, claim, ClaimPriority.RESERVED);
             if (position == JournalClient.NO_CAPACITY) {
                 journal.wakeWriter();
                 retryAt = now + RETRY_NANOS;

@@ -206,9 +206,9 @@ public final class JournalInspector {
             out.println(file.name() + ": preallocated, unused");
         } else {
             out.println(file.name() + ": " + records + " records, the journal ends at offset " + offset
-                    + (leftover.bytes() == 0
+                    + (leftover.tornBytes() == 0
                             ? ""
-                            : "; recovery will truncate " + leftover.bytes() + " bytes of incomplete writes"));
+                            : "; recovery will truncate " + leftover.tornBytes() + " bytes of incomplete writes"));
         }
     }
 

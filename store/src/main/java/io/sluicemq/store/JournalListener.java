@@ -11,4 +11,7 @@ public interface JournalListener {
 
     /** No {@link #onDurable} call follows the state {@code FAILED}. */
     void onStateChanged(JournalState state);
+
+    /** The {@linkplain JournalSpace#capacityBytes capacity} has changed, or a journal that is short of space has grown. */
+    default void onSpaceChanged() {}
 }

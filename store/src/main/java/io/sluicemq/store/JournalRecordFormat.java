@@ -75,6 +75,14 @@ final class JournalRecordFormat {
     }
 
     /**
+     * The word that follows the last write in a recycled file, where zeros cannot show that the write was complete. It
+     * has a length of 0 and a checksum, and the next record overwrites it.
+     */
+    static long endMarker(long journalId, long position) {
+        return (long) mask(journalId, position, 0) << Integer.SIZE;
+    }
+
+    /**
      * Writes the header of a record whose payload is in place.
      *
      * @param buffer must be direct and aligned if other threads poll the length; its limit is changed

@@ -4,6 +4,7 @@ import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -35,6 +36,7 @@ final class JournalRecovery {
     private long end;
     private long scannedBytes;
     private long truncatedBytes;
+    private long bytesToErase;
     private long doneBytes;
     private long totalBytes;
     private long progressAt;
@@ -53,6 +55,8 @@ final class JournalRecovery {
             return;
         }
         readIdentity();
+        visitor.begin(
+                new SegmentRecordSource(disk, new ActiveSegmentList(segments), SegmentHeader.maskOf(journalId())));
         CheckpointFile checkpoint = chooseCheckpoint();
         long from;
         if (checkpoint != null) {
@@ -84,7 +88,11 @@ final class JournalRecovery {
                     "invalid record, although " + checkpoint.name() + " shows that it was synced");
         }
         RecoveredRecordRetainer retainer = new RecoveredRecordRetainer(segments, end);
-        visitor.retainLive(retainer);
+        try {
+            visitor.retainLive(retainer);
+        } catch (UncheckedIOException e) {
+            throw Objects.requireNonNull(e.getCause());
+        }
         retainer.finish(disk.location());
     }
 
@@ -131,6 +139,7 @@ final class JournalRecovery {
                 throw new UnsupportedJournalFormatException(disk.location(),
                         segment.fileName() + " belongs to another journal");
             }
+            segment.previousStart = header.previousStart();
             return header;
         }
     }
@@ -240,7 +249,8 @@ final class JournalRecovery {
             }
         }
         end = hole;
-        truncatedBytes = leftover.bytes();
+        truncatedBytes = leftover.tornBytes();
+        bytesToErase = leftover.bytes();
         progress(segment.end - hole);
     }
 
@@ -280,8 +290,8 @@ final class JournalRecovery {
      */
     private void truncateTail(JournalSegment last) throws IOException {
         try (DiskFile file = disk.open(last.fileName())) {
-            if (truncatedBytes > 0) {
-                file.allocateZeros(end - last.start, truncatedBytes);
+            if (bytesToErase > 0) {
+                file.allocateZeros(end - last.start, bytesToErase);
             }
             file.sync();
         }
@@ -304,6 +314,7 @@ final class JournalRecovery {
             disk.delete(spare.fileName());
             spare = null;
         }
+        fitting.previousStart = last.previousStart;
         fitting.retain(last.retainedBytes(), last.retainedRecords());
         segments.set(segments.size() - 1, fitting);
         return fitting;

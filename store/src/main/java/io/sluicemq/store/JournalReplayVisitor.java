@@ -8,6 +8,9 @@ import java.nio.ByteBuffer;
  */
 public interface JournalReplayVisitor {
 
+    /** Called first, with access to the records that a checkpoint may refer to. */
+    default void begin(RecordSource records) {}
+
     /** Receives the next chunk, as {@link Checkpoint#append appended}, of the checkpoint at {@code position}. */
     void checkpoint(long position, ByteBuffer chunk);
 
@@ -29,6 +32,14 @@ public interface JournalReplayVisitor {
     interface LiveRecords {
         /** Retains one record as {@link Journal#retain} does. */
         void retain(long position, int payloadBytes);
+
+        /** Retains records with positions in {@code [lowest, highest]}, or returns false if it needs each position. */
+        default boolean retainAll(long lowest, long highest, long payloadBytes, long records) {
+            return false;
+        }
+
+        /** See {@link Journal#keepForCheckpoints}. The record need not exist. */
+        default void keepForCheckpoints(long position) {}
     }
 
     /** Reports recovery progress about every 16 MiB. */

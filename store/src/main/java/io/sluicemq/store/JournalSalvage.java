@@ -205,12 +205,22 @@ public final class JournalSalvage {
     /** Replays the journal as recovery will after {@link #rewrite} with the same chunks. */
     public void replay(List<ByteBuffer> extraChunks, JournalReplayVisitor visitor) throws IOException {
         long position = checkpointPosition();
+        visitor.begin(new SegmentRecordSource(disk,
+                new ActiveSegmentList(segments.values().stream().map(each -> each.segment).toList()),
+                SegmentHeader.maskOf(journalId())));
         if (checkpoint != null) {
             CheckpointFile.read(disk, checkpoint.name(), chunk -> visitor.checkpoint(position, chunk));
         }
         extraChunks.forEach(chunk -> visitor.checkpoint(position, chunk.duplicate().order(ByteOrder.LITTLE_ENDIAN)));
         for (SalvagedSegment each : segments.values()) {
             each.forEachIntact(disk, replayFrom(), record -> record.replay(visitor, position));
+        }
+    }
+
+    /** Replays all intact records, including those that the checkpoint covers, but not the checkpoint. */
+    public void forEachIntactRecord(JournalReplayVisitor visitor) throws IOException {
+        for (SalvagedSegment each : segments.values()) {
+            each.forEachIntact(disk, 0, record -> record.replay(visitor, 0));
         }
     }
 

@@ -20,6 +20,10 @@ final class JournalSegment {
     /** Whether compaction has copied records out of the segment. Housekeeping thread only. */
     boolean compacted;
 
+    /** Whether the segment only renews the reserve of a full journal. Housekeeping thread only. */
+    boolean isReserve;
+    /** The bytes at the end that the next record did not fit; 0 for a recovered segment. */
+    volatile long unusedEndBytes;
     /** The space that compaction used in this segment. */
     final AtomicLong copiedBytes = new AtomicLong();
 
@@ -32,13 +36,35 @@ final class JournalSegment {
     /** Whether a record has been {@linkplain ChunkIndex#link linked}, so that each release needs a lookup. */
     volatile boolean hasLinks;
 
+    /** The segment is needed while recovery may start below this position. */
+    private final AtomicLong neededUntil = new AtomicLong();
+
+    /** See {@link SegmentHeader#previousStart}. Set before the segment is written. */
+    volatile long previousStart = SegmentHeader.NEW_FILE;
+
+    /** The file offset after the seal, or 0 unless this process has written the seal. */
+    volatile long sealedBytes;
+
     JournalSegment(long start, long end) {
         this.start = start;
         this.end = end;
     }
 
+    /** Returns the position that both retained checkpoints must have reached before the segment is deleted. */
+    long neededUntil() {
+        return Math.max(end, neededUntil.get());
+    }
+
+    void keepUntil(long position) {
+        neededUntil.accumulateAndGet(position, Math::max);
+    }
+
     String fileName() {
         return SegmentHeader.fileName(start);
+    }
+
+    String temporaryFileName() {
+        return fileName() + CheckpointFile.TEMP_SUFFIX;
     }
 
     long firstRecord() {

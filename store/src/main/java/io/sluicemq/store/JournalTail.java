@@ -31,6 +31,7 @@ final class JournalTail {
     private int allocated; // guarded by `rotating`
     private volatile boolean contended;
     private volatile long wantedSegmentBytes;
+    private volatile boolean reserveWanted;
     private Runnable onCapacity = () -> {};
     private Runnable onSpareWanted = () -> {};
 
@@ -121,6 +122,7 @@ final class JournalTail {
             return null;
         }
         if (newSegment) {
+            buffer.segment.unusedEndBytes = buffer.segment.end - buffer.base - sealed;
             segments.add(segment);
             wantedSegmentBytes = 0;
         }
@@ -186,6 +188,18 @@ final class JournalTail {
         return wantedSegmentBytes;
     }
 
+    /** Asks for a spare even if only a small one fits on the disk. */
+    void requestReserve() {
+        if (!reserveWanted) {
+            reserveWanted = true;
+            onSpareWanted.run();
+        }
+    }
+
+    boolean isReserveWanted() {
+        return reserveWanted;
+    }
+
     /** The preallocated next segment, or null. */
     @Nullable
     JournalSegment spare() {
@@ -195,6 +209,7 @@ final class JournalTail {
     /** Installs the spare, of which there must be none. Housekeeping thread only. */
     void offerSpare(JournalSegment fresh) {
         spare.set(fresh);
+        reserveWanted = false;
         onCapacity.run();
     }
 
@@ -222,8 +237,17 @@ final class JournalTail {
         wantedSegmentBytes = 0;
     }
 
-    long claimedEnd() {
+    /** Returns the bytes of the last segment that follow all claims. */
+    long unclaimedBytes() {
         AppendBuffer buffer = current;
+        return buffer.segment.end - JournalRecordFormat.SEAL_BYTES - claimedEnd(buffer);
+    }
+
+    long claimedEnd() {
+        return claimedEnd(current);
+    }
+
+    private static long claimedEnd(AppendBuffer buffer) {
         while (buffer.isBeingSealed()) {
             Thread.onSpinWait(); // the sealing thread is one store away from publishing the end
         }

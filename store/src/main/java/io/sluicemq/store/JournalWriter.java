@@ -41,6 +41,7 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     private final RecordReservation claim = new RecordReservation();
     private final ByteBuffer seal =
             ByteBuffer.allocateDirect(JournalRecordFormat.SEAL_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    private final ByteBuffer endMarker = ByteBuffer.allocateDirect(Long.BYTES).order(ByteOrder.LITTLE_ENDIAN);
 
     private volatile AppendBuffer buffer;
     private volatile long written;
@@ -235,6 +236,11 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
             DiskFile target = open();
             view.limit(end).position(offset);
             long fileOffset = buffer.base + offset - buffer.segment.start;
+            if (buffer.segment.previousStart != SegmentHeader.NEW_FILE) {
+                // First, so that neither a backup nor a killed process finds stale bytes right after a record.
+                endMarker.clear().putLong(0, JournalRecordFormat.endMarker(journal.journalId(), buffer.base + end));
+                target.write(endMarker, fileOffset + view.remaining());
+            }
             if (mode instanceof SyncMode.Always) {
                 target.writeBeforeSync(view, fileOffset);
             } else {
@@ -279,6 +285,7 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         target.write(seal.clear(), position - buffer.segment.start);
         syncFile(position - synced);
         target.close();
+        buffer.segment.sealedBytes = position + JournalRecordFormat.SEAL_BYTES - buffer.segment.start;
         file = null;
     }
 

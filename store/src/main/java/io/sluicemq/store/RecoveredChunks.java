@@ -1,6 +1,7 @@
 package io.sluicemq.store;
 
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.LongPredicate;
@@ -71,21 +72,44 @@ public final class RecoveredChunks {
 
     /** Returns a collector that retains each record in {@code live} together with the chunks that it refers to. */
     public JournalReplayVisitor.LiveRecords retainingChunks(JournalReplayVisitor.LiveRecords live) {
-        return links.isEmpty() ? live : (position, payloadBytes) -> {
-            live.retain(position, payloadBytes);
-            Long id = links.get(position);
-            if (id == null) {
-                return;
+        if (links.isEmpty()) {
+            return live;
+        }
+        long[] linked = links.keySet().stream().mapToLong(Long::longValue).sorted().toArray();
+        return new JournalReplayVisitor.LiveRecords() {
+            @Override
+            public void retain(long position, int payloadBytes) {
+                live.retain(position, payloadBytes);
+                retainChunks(position, live);
             }
-            holders.merge(position, 1L, Long::sum);
-            Body body = body(id);
-            if (!body.live && body.isIntact(_ -> true)) {
-                body.live = true;
-                for (int i = 0; i < body.entries.count; i++) {
-                    live.retain(body.entries.positions[i], body.entries.payloadBytes(i));
-                }
+
+            @Override
+            public boolean retainAll(long lowest, long highest, long payloadBytes, long records) {
+                int next = -Arrays.binarySearch(linked, lowest) - 1;
+                return next >= 0 && (next == linked.length || linked[next] > highest)
+                        && live.retainAll(lowest, highest, payloadBytes, records);
+            }
+
+            @Override
+            public void keepForCheckpoints(long position) {
+                live.keepForCheckpoints(position);
             }
         };
+    }
+
+    private void retainChunks(long position, JournalReplayVisitor.LiveRecords live) {
+        Long id = links.get(position);
+        if (id == null) {
+            return;
+        }
+        holders.merge(position, 1L, Long::sum);
+        Body body = body(id);
+        if (!body.live && body.isIntact(_ -> true)) {
+            body.live = true;
+            for (int i = 0; i < body.entries.count; i++) {
+                live.retain(body.entries.positions[i], body.entries.payloadBytes(i));
+            }
+        }
     }
 
     /** Moves the live sequences to the index of the opened journal. An incomplete one becomes corrupt and empty. */

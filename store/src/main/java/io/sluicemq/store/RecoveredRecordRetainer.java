@@ -36,6 +36,23 @@ final class RecoveredRecordRetainer implements JournalReplayVisitor.LiveRecords 
         records++;
     }
 
+    @Override
+    public boolean retainAll(long lowest, long highest, long payloadBytes, long count) {
+        JournalSegment segment = segments.find(lowest);
+        if (segment == null || highest >= Math.min(segment.end, end)) {
+            return false;
+        }
+        segment.retain(payloadBytes, count);
+        return true;
+    }
+
+    @Override
+    public void keepForCheckpoints(long position) {
+        if (segments.find(position) instanceof JournalSegment segment) {
+            segment.keepUntil(end + 1);
+        }
+    }
+
     private void flush() {
         current.retain(bytes, records);
         bytes = 0;

@@ -38,8 +38,8 @@ final class SalvagedSegment {
         SalvagedSegment result = new SalvagedSegment(segment, journalId);
         try (DiskFile file = disk.openReadOnly(segment.fileName())) {
             result.headerIntact = file.sizeBytes() == segment.sizeBytes()
-                    && new SegmentHeader(segment.start, journalId)
-                            .equals(SegmentHeader.readIfIntact(file, disk.location()));
+                    && SegmentHeader.readIfIntact(file, disk.location()) instanceof SegmentHeader header
+                    && header.journalId().equals(journalId);
             result.scan(new SegmentScanner(file, segment, SegmentHeader.maskOf(journalId), 0));
         }
         return result;

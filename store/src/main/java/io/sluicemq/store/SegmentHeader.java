@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The first block of a segment file, little-endian. The file name is the start position in 16 hex digits plus
-  * {@code .log}. The file is preallocated with zeros, and records follow the header.
+ * {@code .log}. The file is preallocated with zeros or recycled, and records follow the header.
  *
  * <pre>
  *  0               8         12        16                    24                  40        44          4096
@@ -21,21 +21,34 @@ import org.jspecify.annotations.Nullable;
  *  | "SLUICLOG"    | format  | 4096    | start position      | journal UUID      | CRC-32C | zeros      |
  *  +---------------+---------+---------+---------------------+-------------------+---------+--- - - - --+
  *
- *  format   {@value #FORMAT}
+ *  format   {@value #FORMAT}, or {@value #RECYCLED_FORMAT} for a recycled file
  *  4096     header size, and the offset of the first record
  *  start    journal position of the first byte; file offset = position - start
  *  UUID     identical in all files of a journal; most significant half first
  *  CRC-32C  over bytes 0 to 40
  * </pre>
+ *
+ * <p>A recycled file continues with its previous start position at byte 44, and the CRC-32C of bytes 0 to 52.
+ *
+ * @param previousStart the start of the segment whose stale records fill the unwritten part, or {@link #NEW_FILE}
  */
-record SegmentHeader(long start, UUID journalId) {
+record SegmentHeader(long start, UUID journalId, long previousStart) {
 
     static final int BYTES = 4096;
     static final int FORMAT = 1;
+    static final int RECYCLED_FORMAT = 2;
+    static final long NEW_FILE = -1;
     private static final byte[] MAGIC = "SLUICLOG".getBytes(StandardCharsets.US_ASCII);
-    private static final int CRC_AT = 40;
     private static final String SUFFIX = ".log";
     private static final Pattern NAME = Pattern.compile("[0-7][0-9a-f]{15}\\.log");
+
+    SegmentHeader(long start, UUID journalId) {
+        this(start, journalId, NEW_FILE);
+    }
+
+    boolean isRecycled() {
+        return previousStart != NEW_FILE;
+    }
 
     static String fileName(long start) {
         return HexFormat.of().toHexDigits(start) + SUFFIX;
@@ -56,12 +69,20 @@ record SegmentHeader(long start, UUID journalId) {
 
     ByteBuffer encode() {
         ByteBuffer block = ByteBuffer.allocate(BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        block.put(MAGIC).putInt(FORMAT).putInt(BYTES).putLong(start);
+        block.put(MAGIC).putInt(isRecycled() ? RECYCLED_FORMAT : FORMAT).putInt(BYTES).putLong(start);
         block.putLong(journalId.getMostSignificantBits()).putLong(journalId.getLeastSignificantBits());
-        CRC32C crc = new CRC32C();
-        crc.update(block.array(), 0, CRC_AT);
-        block.putInt((int) crc.getValue());
+        block.putInt(checksumOfPrefix(block));
+        if (isRecycled()) {
+            block.putLong(previousStart);
+            block.putInt(checksumOfPrefix(block));
+        }
         return block.clear();
+    }
+
+    private static int checksumOfPrefix(ByteBuffer block) {
+        CRC32C crc = new CRC32C();
+        crc.update(block.slice(0, block.position()));
+        return (int) crc.getValue();
     }
 
     /**
@@ -70,13 +91,17 @@ record SegmentHeader(long start, UUID journalId) {
      * @throws UnsupportedJournalFormatException if it is intact, but has another format version
      */
     static @Nullable SegmentHeader readIfIntact(DiskFile file, String directory) throws IOException {
+        return readIfIntact(file, directory, file.name());
+    }
+
+    static @Nullable SegmentHeader readIfIntact(DiskFile file, String directory, String name) throws IOException {
         ByteBuffer block = ByteBuffer.allocate(BYTES);
         file.read(block, 0);
         if (!block.slice(0, MAGIC.length).equals(ByteBuffer.wrap(MAGIC))) {
             return null;
         }
         try {
-            return decode(block.flip(), directory, file.name());
+            return decode(block.flip(), directory, name);
         } catch (CorruptJournalException e) {
             return null;
         }
@@ -90,7 +115,7 @@ record SegmentHeader(long start, UUID journalId) {
      */
     static SegmentHeader decode(ByteBuffer block, String directory, String file)
             throws UnsupportedJournalFormatException, CorruptJournalException {
-        ByteBuffer in = block.duplicate().order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer in = block.slice().order(ByteOrder.LITTLE_ENDIAN);
         byte[] magic = new byte[MAGIC.length];
         if (in.remaining() < BYTES) {
             throw new CorruptJournalException(directory, file, 0, "truncated segment header");
@@ -104,17 +129,19 @@ record SegmentHeader(long start, UUID journalId) {
         int headerBytes = in.getInt();
         long start = in.getLong();
         UUID journalId = new UUID(in.getLong(), in.getLong());
-        CRC32C crc = new CRC32C();
-        crc.update(block.duplicate().limit(block.position() + CRC_AT));
-        boolean intact = in.getInt() == (int) crc.getValue();
-        if (intact && format != FORMAT) {
+        boolean intact = checksumOfPrefix(in) == in.getInt();
+        long previousStart = NEW_FILE;
+        if (format == RECYCLED_FORMAT) {
+            previousStart = in.getLong();
+            intact &= checksumOfPrefix(in) == in.getInt();
+        } else if (intact && format != FORMAT) {
             throw new UnsupportedJournalFormatException(directory, file + " has format " + format
-                    + ", but this version of SluiceMQ supports only format " + FORMAT);
+                    + ", but this version of SluiceMQ supports only formats " + FORMAT + " and " + RECYCLED_FORMAT);
         }
         if (!intact || headerBytes != BYTES || start != startOf(file)) {
             throw new CorruptJournalException(directory, file, 0, "invalid segment header");
         }
-        return new SegmentHeader(start, journalId);
+        return new SegmentHeader(start, journalId, previousStart);
     }
 
     /** Reads and decodes the header of the named segment. On a replica, the file itself may have another name. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Invariant: while the journal is open, a spare segment exists or is being allocated. The journal is full while
  * allocation fails, free space is below the limit (checked twice per second), or another segment would exceed the
  * maximum size. In the last case a regular spare is still allocated, so that acknowledgements and deletions can always
- * be written.
+ * be written. In the other cases, small spares renew the {@linkplain JournalSpace reserve}.
  */
 final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
 
@@ -25,12 +25,12 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     private static final int ALLOCATE_BYTES = 4 << 20;
     /** Above this write rate, zero-filling costs more disk bandwidth than the faster syncs save. */
     private static final double MAX_ZERO_FILL_BYTES_PER_NANO = 16e6 / 1e9;
-    private static final String TEMP_SUFFIX = CheckpointFile.TEMP_SUFFIX;
 
     private final Journal journal;
     private final Disk disk;
     private final ActiveSegmentList segments;
     private final JournalTail tail;
+    private final SegmentRecycler recycler;
     private final JournalOptions options;
     private final JournalWorkerScheduler workers;
     private final CheckpointWriter checkpointer;
@@ -68,6 +68,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         this.disk = disk;
         this.segments = segments;
         this.tail = tail;
+        this.recycler = journal.recycler();
         this.options = options;
         this.workers = workers;
         this.checkpointer = checkpointer;
@@ -93,8 +94,10 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         try {
             long now = workers.nanoTime();
+            trimRecycledFiles();
             long pause = Math.min(prepareSpare(now), checkFreeSpace(now));
             pause = Math.min(pause, updateFullState()); // before the new spare is offered, so the size limit holds
+            pause = Math.min(pause, recycler.expire(now));
             return Math.min(Math.min(pause, deleteIdle(now)), compact(now));
         } catch (IOException | RuntimeException | Error e) {
             journal.fail("journal segment maintenance failed: " + e, e);
@@ -113,13 +116,13 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         JournalSegment spare = tail.spare();
         long wantedBytes = Math.max(tail.wantedSegmentBytes(), oversizedBytes);
         if (allocating == null) {
-            if (spare != null && spare.sizeBytes() >= wantedBytes) {
+            if (spare != null && !spare.isReserve && spare.sizeBytes() >= wantedBytes) {
                 noSpareReason = null;
                 oversizedBytes = 0;
                 return JournalWorkerScheduler.UNTIL_WOKEN;
             }
             if (now < spareNotBefore) {
-                return spareNotBefore - now;
+                return renewReserve(spare, wantedBytes, now) ? 0 : spareNotBefore - now;
             }
         }
         // A regular segment must fit as well, or the journal would be full as soon as the oversized one exists.
@@ -132,26 +135,50 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         try {
             if (allocating == null) {
-                begin(spare, Math.max(options.segmentBytes(), wantedBytes), now);
+                long bytes = Math.max(options.segmentBytes(), wantedBytes);
+                checkFreeLimit(spare, bytes);
+                begin(spare, bytes, false, now);
                 return 0;
             }
             if (allocated < allocating.sizeBytes()) {
                 allocateNextRange(allocating, Objects.requireNonNull(file));
                 return 0;
             }
-            finish(allocating, Objects.requireNonNull(file));
-            noSpareReason = null;
-            if (compactedBytes > 0) {
+            if (!allocating.isReserve) {
+                noSpareReason = null;
                 compactedBytes = Math.max(0, compactedBytes - allocated);
-                diskCheckNotBefore = now;
+            }
+            finish(allocating, Objects.requireNonNull(file));
+            diskCheckNotBefore = now;
+            if (journal.isShortOfSpace()) {
+                journal.onSpaceChanged();
             }
             return 0;
         } catch (DiskFullException e) {
             noSpareReason = "not enough disk space in " + disk.location() + " for the next segment of "
                     + Math.max(options.segmentBytes(), wantedBytes) + " bytes" + freeLimitSuffix();
+            if (allocating != null && allocating.isReserve) {
+                journal.space().onRenewalFailed();
+            }
             discardPartial();
+            recycler.clear();
             return retryLater(wantedBytes, now);
         }
+    }
+
+    /** Begins a small spare if the reserve needs one and no regular one fits, and returns whether it did. */
+    private boolean renewReserve(@Nullable JournalSegment spare, long wantedBytes, long now) throws IOException {
+        long bytes = Math.max(journal.space().reserveSegmentBytes(), wantedBytes);
+        boolean needed = spare == null ? tail.isReserveWanted() : spare.isReserve && spare.sizeBytes() < bytes;
+        if (!needed || bytes > journal.space().renewableBytes()) {
+            return false;
+        }
+        try {
+            begin(spare, bytes, true, now);
+        } catch (DiskFullException e) {
+            journal.space().onRenewalFailed();
+        }
+        return true;
     }
 
     private void allocateNextRange(JournalSegment next, DiskFile file) throws IOException {
@@ -170,7 +197,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         tail.clearWantedSize();
         trackOversized(wantedBytes, now);
         spareNotBefore = now + SPACE_CHECK_NANOS;
-        return SPACE_CHECK_NANOS;
+        return 0; // the next step may renew the reserve
     }
 
     /** Returns the reason if adding {@code bytes} would exceed the maximum journal size, otherwise null. */
@@ -208,12 +235,15 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         return options.diskFreeLimitBytes() == 0 ? "" : " above the disk-free-limit of " + options.diskFreeLimitBytes();
     }
 
-    /** Starts allocating a spare segment, replacing the existing one if it is too small. */
-    private void begin(@Nullable JournalSegment spare, long bytes, long now) throws IOException {
+    private void checkFreeLimit(@Nullable JournalSegment spare, long bytes) throws IOException {
         long freedBytes = spare == null ? 0 : spare.sizeBytes();
         if (bytes > compactedBytes && disk.usableBytes() + freedBytes - bytes < options.diskFreeLimitBytes()) {
             throw new DiskFullException("the next segment would reduce free space below disk-free-limit", null);
         }
+    }
+
+    /** Starts allocating a spare segment, replacing the existing one if it is too small. */
+    private void begin(@Nullable JournalSegment spare, long bytes, boolean isReserve, long now) throws IOException {
         long start;
         if (spare == null) {
             start = tail.lastSegment().end;
@@ -224,9 +254,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             return; // a rotation took the spare or may take it; the next step checks again
         }
         JournalSegment next = new JournalSegment(start, start + bytes);
-        file = disk.create(tempName(next));
+        DiskFile recycled = recycler.reuseFor(next, now);
+        file = recycled != null ? recycled : disk.create(next.temporaryFileName());
+        next.isReserve = isReserve;
         allocating = next;
-        allocated = 0;
+        allocated = recycled != null ? bytes : 0;
         long written = journal.written();
         zeroFill = bytes <= options.segmentBytes() && (lastAllocationPosition < 0
                 || written - lastAllocationPosition < MAX_ZERO_FILL_BYTES_PER_NANO * (now - lastAllocationNanos));
@@ -235,11 +267,11 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     private void finish(JournalSegment ready, DiskFile written) throws IOException {
-        written.write(new SegmentHeader(ready.start, journal.id()).encode(), 0);
+        written.write(new SegmentHeader(ready.start, journal.id(), ready.previousStart).encode(), 0);
         written.sync();
         written.close();
         file = null;
-        disk.rename(tempName(ready), ready.fileName());
+        disk.rename(ready.temporaryFileName(), ready.fileName());
         disk.syncDirectory();
         allocating = null;
         tail.offerSpare(ready);
@@ -249,21 +281,29 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         if (file != null) {
             file.close();
             file = null;
-            disk.delete(tempName(Objects.requireNonNull(allocating)));
+            disk.delete(Objects.requireNonNull(allocating).temporaryFileName());
         }
         allocating = null;
     }
 
-    private static String tempName(JournalSegment segment) {
-        return segment.fileName() + TEMP_SUFFIX;
+    /** Files that await reuse must never be the reason why the disk is full. */
+    private boolean hasSpaceToRecycle() throws IOException {
+        return !journal.isShortOfSpace()
+                && disk.usableBytes() - options.diskFreeLimitBytes() >= 2L * options.segmentBytes();
+    }
+
+    private void trimRecycledFiles() throws IOException {
+        if (recycler.bytes() > 0 && !hasSpaceToRecycle()) {
+            recycler.clear();
+        }
     }
 
     private long checkFreeSpace(long now) throws IOException {
-        if (options.diskFreeLimitBytes() == 0) {
-            return JournalWorkerScheduler.UNTIL_WOKEN;
-        }
         if (now >= diskCheckNotBefore) {
             long usable = disk.usableBytes();
+            if (allocating == null && journal.space().measure(usable + recycler.bytes())) {
+                journal.onSpaceChanged();
+            }
             lowDiskReason = usable >= options.diskFreeLimitBytes()
                     ? null
                     : (disk.isReplicated() ? "a cluster member that commits need" : "the disk of " + disk.location())
@@ -294,7 +334,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             if (!segment.isIdle() || compactor != null && compactor.isCompacting(segment)) {
                 continue;
             }
-            if (journal.isPinned(segment) || !areRemovalsSynced(segment)) {
+            if (segment.neededUntil() > replayStart || journal.isPinned(segment) || !areRemovalsSynced(segment)) {
                 continue;
             }
             segment.deleted = true;
@@ -303,7 +343,9 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
                 continue;
             }
             try {
-                disk.delete(segment.fileName());
+                if (!hasSpaceToRecycle() || !recycler.offer(segment, now)) {
+                    disk.delete(segment.fileName());
+                }
             } catch (IOException e) {
                 journal.warn(LogEvent.FILE_NOT_DELETED, "Failed to delete an unused journal segment", e);
                 deleteNotBefore = now + DELETE_RETRY_NANOS;
@@ -316,6 +358,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
         }
         if (any) {
             spareNotBefore = now;
+            diskCheckNotBefore = now;
             segmentDeleted.run();
             return 0; // disk space may be available now
         }
@@ -337,6 +380,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
     }
 
     private long terminate() {
+        recycler.clear();
         try {
             discardPartial();
             if (compactor != null) {

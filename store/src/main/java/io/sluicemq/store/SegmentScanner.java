@@ -4,11 +4,17 @@ import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.UUID;
 import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** Iterates over the records of one segment file. Read-only; not thread-safe. */
+/**
+ * Iterates over the records of one segment file. Read-only; not thread-safe.
+ *
+ * <p>A <em>stale</em> record in a recycled file is intact at its position in the file's previous segment. Its checksum
+ * shows that nothing has been written over it, so searches skip it like zeros and never interpret its payload.
+ */
 final class SegmentScanner {
 
     static final int WINDOW_BYTES = 1 << 20;
@@ -37,6 +43,8 @@ final class SegmentScanner {
     private int length;
     /** Created lazily. */
     private @Nullable RangeChecksums sums;
+    /** Read lazily. */
+    private @Nullable SegmentHeader header;
 
     SegmentScanner(DiskFile file, JournalSegment segment, long journalId, long from) {
         this.file = file;
@@ -44,6 +52,7 @@ final class SegmentScanner {
         this.journalId = journalId;
         this.next = Math.max(from, segment.firstRecord());
         this.windowStart = next;
+        this.position = next;
     }
 
     private static ByteBuffer buffer(int bytes) {
@@ -57,7 +66,7 @@ final class SegmentScanner {
 
     ScanResult next() throws IOException {
         position = next;
-        if (!isRecordAt(position)) {
+        if (!isRecordAt(position, position, journalId)) {
             return ScanResult.NONE;
         }
         next = position + JournalRecordFormat.aligned(length);
@@ -71,8 +80,8 @@ final class SegmentScanner {
      * @return whether there is one; {@link #next()} then returns it
      */
     boolean skipCorrupt() throws IOException {
-        for (long at = nextWord(position); at < segment.end; at = nextWord(at)) {
-            if (hasPlausibleHeader(at) && hasValidChecksum(at)) {
+        for (long at = skipUnwritten(position, segment.end); at < segment.end; at = nextWord(at)) {
+            if (at > position && isIntactCandidate(at)) {
                 next = at;
                 return true;
             }
@@ -95,22 +104,62 @@ final class SegmentScanner {
         return true;
     }
 
-    private boolean isRecordAt(long at) throws IOException {
+    /** @param writtenAt the position with which the checksum is masked */
+    private boolean isRecordAt(long at, long writtenAt, long id) throws IOException {
         if (at + JournalRecordFormat.HEADER_BYTES > segment.end || !load(at, JournalRecordFormat.HEADER_BYTES)) {
             return false;
         }
         length = JournalRecordFormat.length(window, (int) (at - windowStart));
         return length >= JournalRecordFormat.HEADER_BYTES
                 && length <= segment.end - at
+                // A length from stale bytes must not decide the size of a buffer.
+                && (length <= WINDOW_BYTES || !header().isRecycled() || hasValidChecksum(at, writtenAt, id))
                 && load(at, length)
-                && JournalRecordFormat.isValid(window, (int) (at - windowStart), length, at, journalId, crc);
+                && JournalRecordFormat.isValid(window, (int) (at - windowStart), length, writtenAt, id, crc);
     }
 
-    /** Whether the segment is an unused spare. Checks only the first MiB for zeros, to keep startup fast. */
+    /** Whether the segment is an unused spare. Checks only the first MiB, to keep startup fast. */
     boolean isUnused() throws IOException {
         long at = segment.firstRecord();
         long limit = Math.min(at + WINDOW_BYTES, segment.end);
-        return skipZeros(at, limit) == limit;
+        return skipUnwritten(skipStaleRecords(at, limit), limit) == limit;
+    }
+
+    /** A file with a corrupt header is searched like a new one. Reporting the header is up to the caller. */
+    private SegmentHeader header() throws IOException {
+        if (header == null) {
+            SegmentHeader intact = SegmentHeader.readIfIntact(file, "the journal", segment.fileName());
+            header = intact != null ? intact : new SegmentHeader(segment.start, new UUID(0, 0));
+        }
+        return header;
+    }
+
+    /** Returns the first position from {@code from} that is neither zero nor in a stale record, or {@code limit}. */
+    private long skipUnwritten(long from, long limit) throws IOException {
+        long at = skipZeros(from, limit);
+        while (at < limit && header().isRecycled() && hasPlausibleHeader(at)) {
+            int claimed = JournalRecordFormat.length(window, (int) (at - windowStart));
+            if (!hasValidChecksum(at, previousPosition(at), SegmentHeader.maskOf(header().journalId()))) {
+                break;
+            }
+            at = skipZeros(at + JournalRecordFormat.aligned(claimed), limit);
+        }
+        return at;
+    }
+
+    /** From a known record boundary, this avoids the pass over the whole file that long candidates require. */
+    private long skipStaleRecords(long from, long limit) throws IOException {
+        long at = from;
+        while (at < limit
+                && header().isRecycled()
+                && isRecordAt(at, previousPosition(at), SegmentHeader.maskOf(header().journalId()))) {
+            at += JournalRecordFormat.aligned(length);
+        }
+        return at;
+    }
+
+    private long previousPosition(long at) throws IOException {
+        return at - segment.start + header().previousStart();
     }
 
     /** Returns the first aligned position from {@code from} whose word is not zero, or {@code limit}. */
@@ -184,17 +233,19 @@ final class SegmentScanner {
     /**
      * The data after the last intact record.
      *
-     * @param bytes its length up to the last non-zero byte
+     * @param bytes its length up to the last byte that is neither zero nor in a stale record
+     * @param tornBytes the same, or 0 if these bytes are only an end marker and the rest of an overwritten record
      * @param provenBy the position of a record proving that the gap was synced, or -1
      */
-    record TrailingData(long bytes, long provenBy) {}
+    record TrailingData(long bytes, long tornBytes, long provenBy) {}
 
     /** Examines the rest of the segment. The scan cannot continue afterwards. */
     TrailingData trailingData() throws IOException {
         long hole = position;
         long lastByte = -1;
         long provenBy = -1;
-        for (long at = hole; at < segment.end; at = nextWord(at)) {
+        boolean clean = false;
+        for (long at = skipUnwritten(hole, segment.end); at < segment.end; at = nextWord(at)) {
             if (!load(at, (int) Math.min(JournalRecordFormat.ALIGNMENT, segment.end - at))) {
                 break; // the file was truncated
             }
@@ -203,15 +254,19 @@ final class SegmentScanner {
                 continue;
             }
             lastByte = at + (63 - Long.numberOfLeadingZeros(word)) / 8;
+            clean = at == hole
+                    ? word == JournalRecordFormat.endMarker(journalId, hole)
+                    : clean && !isIntactCandidate(at);
             if (provenBy < 0 && at > hole && provesSynced(at, hole)) {
                 provenBy = at;
             }
         }
-        return new TrailingData(lastByte < 0 ? 0 : lastByte + 1 - hole, provenBy);
+        long bytes = lastByte < 0 ? 0 : lastByte + 1 - hole;
+        return new TrailingData(bytes, clean ? 0 : bytes, provenBy);
     }
 
     private long nextWord(long at) throws IOException {
-        return skipZeros(at + JournalRecordFormat.ALIGNMENT, segment.end);
+        return skipUnwritten(at + JournalRecordFormat.ALIGNMENT, segment.end);
     }
 
     private long wordAt(long at) {
@@ -233,7 +288,11 @@ final class SegmentScanner {
     private boolean provesSynced(long at, long hole) throws IOException {
         return hasPlausibleHeader(at)
                 && JournalRecordFormat.syncedBefore(window, (int) (at - windowStart), at) > hole
-                && hasValidChecksum(at);
+                && hasValidChecksum(at, at, journalId);
+    }
+
+    private boolean isIntactCandidate(long at) throws IOException {
+        return hasPlausibleHeader(at) && hasValidChecksum(at, at, journalId);
     }
 
     private boolean hasPlausibleHeader(long at) throws IOException {
@@ -247,11 +306,11 @@ final class SegmentScanner {
                 && JournalRecordFormat.type(window, offset) != 0;
     }
 
-    private boolean hasValidChecksum(long at) throws IOException {
+    private boolean hasValidChecksum(long at, long writtenAt, long id) throws IOException {
         int offset = (int) (at - windowStart);
         int claimed = JournalRecordFormat.length(window, offset);
         if (claimed <= MAX_DIRECT_CHECK_BYTES) {
-            return isRecordAt(at);
+            return isRecordAt(at, writtenAt, id);
         }
         if (sums == null) {
             sums = new RangeChecksums(file, position - segment.start, segment.end - segment.start);
@@ -259,6 +318,6 @@ final class SegmentScanner {
         long from = at + JournalRecordFormat.CHECKSUM_START - segment.start;
         long to = at + claimed - segment.start;
         return sums.covers(from, to)
-                && JournalRecordFormat.isValid(window, offset, claimed, at, journalId, sums.of(from, to));
+                && JournalRecordFormat.isValid(window, offset, claimed, writtenAt, id, sums.of(from, to));
     }
 }

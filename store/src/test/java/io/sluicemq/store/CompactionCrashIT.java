@@ -63,6 +63,7 @@ class CompactionCrashIT {
         private int resumed;
         private int deleted;
         private int cut;
+        private int recycledCut;
         private int checkpoints;
         private int failedCheckpoints;
         private int failures;
@@ -106,6 +107,7 @@ class CompactionCrashIT {
         assertThat(coverage.resumed).as("disks with space freed").isPositive();
         assertThat(coverage.deleted).as("deleted segments").isPositive();
         assertThat(coverage.cut).as("torn tails").isPositive();
+        assertThat(coverage.recycledCut).as("torn tails in recycled segments").isPositive();
         assertThat(coverage.checkpoints).as("checkpoints").isPositive();
         assertThat(coverage.failedCheckpoints).as("checkpoints on a full disk").isPositive();
         assertThat(coverage.failures).as("failed journals").isPositive();
@@ -137,6 +139,10 @@ class CompactionCrashIT {
     private List<Long> check(RecordOwner owner, long confirmed) {
         RecoveryReport report = owner.journal.journal.recovery();
         coverage.cut += report.truncatedBytes() > 0 ? 1 : 0;
+        if (report.truncatedFile() instanceof String torn
+                && owner.journal.disk.content(torn)[8] == SegmentHeader.RECYCLED_FORMAT) {
+            coverage.recycledCut++;
+        }
         assertThat(report.end()).isGreaterThanOrEqualTo(confirmed);
         TreeSet<String> everRemoved = new TreeSet<>();
         for (Operation operation : operations) {
@@ -250,6 +256,7 @@ class CompactionCrashIT {
             if (random.nextInt(4) == 0) {
                 journal.disk.failSync(random.nextInt(1, 60));
             }
+            boolean busy = random.nextBoolean(); // fast enough, and with enough space, to recycle segments
             int segments = journal.journal.segmentUsage().size();
             for (int i = random.nextInt(100, 600); i > 0; i--) {
                 switch (random.nextInt(16)) {
@@ -257,8 +264,12 @@ class CompactionCrashIT {
                     case 3, 4, 5 -> remove(random);
                     case 6 -> checkpoint(random);
                     case 7 -> journal.loops.advance(random.nextInt(30_000_000));
-                    case 8 -> journal.loops.advance(random.nextInt(1_500_000_000));
-                    case 9 -> changeRoom(random);
+                    case 8 -> journal.loops.advance(random.nextInt(busy ? 30_000_000 : 1_500_000_000));
+                    case 9 -> {
+                        if (!busy || random.nextInt(20) == 0) {
+                            changeRoom(random);
+                        }
+                    }
                     default -> {
                         for (int steps = random.nextInt(12); steps >= 0; steps--) {
                             journal.step(random);
@@ -269,6 +280,10 @@ class CompactionCrashIT {
                 int now = journal.journal.segmentUsage().size();
                 coverage.deleted += now < segments ? 1 : 0;
                 segments = now;
+            }
+            if (busy) { // end during a write
+                add(random);
+                journal.workers.step("journal-writer");
             }
             journal.disk.setCapacityBytes(Long.MAX_VALUE);
             coverage.failures += journal.journal.state().kind() == JournalState.Kind.FAILED ? 1 : 0;

@@ -163,6 +163,7 @@ class SegmentReclamationTest {
         assertThat(disk.list()).hasSize(full + 1);
         owner.add("after");
         owner.checkpoint();
+        owner.journal.advanceMillis(SegmentRecycler.RETENTION_NANOS / 1_000_000);
         assertThat(disk.list()).hasSizeLessThan(6);
         assertThat(owner.journal.journal.contains(added.getFirst())).isFalse();
         owner.journal.crash(new Random(1), SimulatedDisk.Loss.ALL);

@@ -6,7 +6,6 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,12 +37,8 @@ public final class ByteRelay {
     /** Longer than a server processes the input of a client that has left. */
     private static final long MAX_DRAIN_NANOS = TimeUnit.SECONDS.toNanos(65);
 
-    /** All relays of the process share this much pending output in each direction, as they share its direct memory. */
-    private static final long BUDGET_BYTES = Runtime.getRuntime().maxMemory() / 32;
-
-    private static final int MIN_WINDOW_BYTES = 8 << 10;
-    private static final int MAX_WINDOW_BYTES = 256 << 10;
-    private static final AtomicInteger OPEN = new AtomicInteger();
+    /** A relay exceeds the output window of a connection by at most this much. */
+    private static final int SLICE_BYTES = 4 << 10;
 
     private final TransportConnection client;
     private final TransportConnection server;
@@ -51,7 +46,6 @@ public final class ByteRelay {
     private final Runnable sendCloseNotice;
     private final Runnable onClosed;
     private Loop.@Nullable Timer drainTimer;
-    private int windowBytes;
     private boolean discarding;
     private boolean inputEnded;
     private boolean closed;
@@ -64,7 +58,7 @@ public final class ByteRelay {
         this.toClient = toClient;
         this.sendCloseNotice = sendCloseNotice;
         this.onClosed = onClosed;
-        OPEN.incrementAndGet();
+        server.relayFor(client);
     }
 
     /** Returns the engine for the client's connection. */
@@ -81,7 +75,6 @@ public final class ByteRelay {
     public void close() {
         if (!closed) {
             closed = true;
-            OPEN.decrementAndGet();
             if (drainTimer != null) {
                 drainTimer.cancel();
             }
@@ -91,33 +84,15 @@ public final class ByteRelay {
         }
     }
 
-    /** Applies this relay's share of the budget, and returns the size of one read or write. */
-    private int sliceBytes() {
-        int share = Integer.highestOneBit(
-                Math.clamp(BUDGET_BYTES / Math.max(1, OPEN.get()), MIN_WINDOW_BYTES, MAX_WINDOW_BYTES));
-        if (share != windowBytes) {
-            windowBytes = share;
-            client.limitOutput(share);
-            server.limitOutput(share);
-        }
-        return share / 4;
-    }
-
     /** Returns whether the destination can take more. */
     private boolean copy(ByteBuf in, Copier copier, TransportConnection to) {
-        int slice = sliceBytes();
-        while (in.isReadable() && to.isWritable() && copier.copy(in, slice, to)) {
+        while (in.isReadable() && to.isWritable() && copier.copy(in, SLICE_BYTES, to)) {
             // A socket that has closed passes on its whole receive buffer at once.
         }
         return to.isWritable();
     }
 
     private abstract class Side implements ProtocolEngine {
-
-        @Override
-        public int maxReadBytes() {
-            return sliceBytes();
-        }
 
         @Override
         public void writabilityChanged() {

@@ -22,6 +22,12 @@ record ConnectionOrigin(String name, Authenticator.Peer peer) {
                 address, SocketAddressFormatter.isLoopback(channel.remoteAddress()), null, clients.login()));
     }
 
+    /** Returns the client's address without its port. */
+    String host() {
+        int colon = peer.address().lastIndexOf(':');
+        return colon < 0 ? peer.address() : peer.address().substring(0, colon);
+    }
+
     /** For a connection that this broker opened. */
     ConnectionOrigin outbound(Channel channel) {
         return new ConnectionOrigin(localAddress(channel) + " -> " + peer.address(), peer);

@@ -43,14 +43,12 @@ final class ListenerConnectionRegistry {
     private final List<Set<NettyConnection>> byLoop = new ArrayList<>();
     private final AtomicInteger open = new AtomicInteger();
     private final AtomicInteger unauthenticated = new AtomicInteger();
-    private final AtomicInteger deferredLogins = new AtomicInteger();
     private final LongAdder accepted = new LongAdder();
     private final LongAdder refused = new LongAdder();
     private final LongAdder unknownProtocol = new LongAdder();
     private final LongAdder bytesIn = new LongAdder();
     private final LongAdder bytesOut = new LongAdder();
     private final LogRateLimiter limitLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
-    private final LogRateLimiter preLoginLimitLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter certificateLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter tlsLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter memoryLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
@@ -72,30 +70,24 @@ final class ListenerConnectionRegistry {
             return false;
         }
         int nowOpen = open.incrementAndGet();
-        int nowUnauthenticated = unauthenticated.incrementAndGet();
+        unauthenticated.incrementAndGet();
         if (nowOpen > options.maxConnections()) {
-            refuse(LogEvent.CONNECTION_LIMIT, limitLog, "connections", options.maxConnections(), local, peer);
-            return false;
-        }
-        if (nowUnauthenticated > options.maxUnauthenticated()) {
-            refuse(LogEvent.UNAUTHENTICATED_LIMIT, preLoginLimitLog, "unauthenticated connections",
-                    options.maxUnauthenticated(), local, peer);
+            refuse(local, peer);
             return false;
         }
         accepted.increment();
         return true;
     }
 
-    private void refuse(
-            LogEvent event, LogRateLimiter limiter, String kind, int limit, @Nullable SocketAddress local,
-            @Nullable SocketAddress peer) {
+    private void refuse(@Nullable SocketAddress local, @Nullable SocketAddress peer) {
         onSetupFailed();
         refused.increment();
-        event.log(LOG, limiter, System.nanoTime(), "Connection refused on {}: limit of {} {} reached, client {}",
+        LogEvent.CONNECTION_LIMIT.log(LOG, limitLog, System.nanoTime(),
+                "Connection refused on {}: limit of {} connections reached, client {}",
                 local instanceof InetSocketAddress at
                         ? new HostPort(at.getHostString(), at.getPort())
                         : options.host(),
-                limit, kind, peer instanceof InetSocketAddress from ? from.getHostString() : "unknown");
+                options.maxConnections(), peer instanceof InetSocketAddress from ? from.getHostString() : "unknown");
     }
 
     void proxyHeaderFailed(String connection) {
@@ -147,15 +139,6 @@ final class ListenerConnectionRegistry {
                 "{}: Connection closed, out of memory: {}", connection, cause.getMessage());
     }
 
-    boolean tryDeferLogin() {
-        int limit = options.maxUnauthenticated() / 2;
-        return deferredLogins.getAndUpdate(count -> count < limit ? count + 1 : count) < limit;
-    }
-
-    void onDeferredLoginEnded() {
-        deferredLogins.decrementAndGet();
-    }
-
     void authenticated() {
         unauthenticated.decrementAndGet();
     }
@@ -168,7 +151,6 @@ final class ListenerConnectionRegistry {
 
     void unregister(NettyConnection connection) {
         byLoop.get(connection.loop().index()).remove(connection);
-        connection.endDeferredLogin();
         if (!connection.isAuthenticated()) {
             authenticated();
         }

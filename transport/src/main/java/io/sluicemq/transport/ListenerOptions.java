@@ -10,7 +10,6 @@ import org.jspecify.annotations.Nullable;
  * @param port the port, or 0 for an ephemeral port
  * @param backlog the accept queue length, which the operating system may cap
  * @param maxConnections the limit on open connections; further ones are closed immediately
- * @param maxUnauthenticated the limit on open connections that have not authenticated
  * @param detectionTimeout the time a client has to send its protocol header
  * @param closeTimeout the time allowed for flushing output and for the peer to close its side
  * @param lowWaterBytes the unsent output below which a connection becomes writable again
@@ -24,7 +23,6 @@ public record ListenerOptions(
         int port,
         int backlog,
         int maxConnections,
-        int maxUnauthenticated,
         Duration detectionTimeout,
         Duration closeTimeout,
         int lowWaterBytes,
@@ -48,7 +46,6 @@ public record ListenerOptions(
                 port,
                 1024,
                 100_000,
-                1_000,
                 Duration.ofSeconds(10),
                 Duration.ofSeconds(2),
                 64 * 1024,
@@ -58,13 +55,12 @@ public record ListenerOptions(
                 ClientPolicy.DEFAULT);
     }
 
-    public ListenerOptions withLimits(int newMaxConnections, int newMaxUnauthenticated) {
+    public ListenerOptions withMaxConnections(int newMaxConnections) {
         return new ListenerOptions(
                 host,
                 port,
                 backlog,
                 newMaxConnections,
-                newMaxUnauthenticated,
                 detectionTimeout,
                 closeTimeout,
                 lowWaterBytes,
@@ -80,7 +76,6 @@ public record ListenerOptions(
                 port,
                 backlog,
                 maxConnections,
-                maxUnauthenticated,
                 newDetectionTimeout,
                 newCloseTimeout,
                 lowWaterBytes,
@@ -100,7 +95,6 @@ public record ListenerOptions(
                 port,
                 backlog,
                 maxConnections,
-                maxUnauthenticated,
                 detectionTimeout,
                 closeTimeout,
                 lowWaterBytes,

@@ -4,7 +4,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.haproxy.HAProxyMessageDecoder;
-import io.netty.handler.ssl.SslHandler;
 import io.sluicemq.api.transport.Protocol;
 import java.time.Duration;
 import java.util.List;
@@ -53,14 +52,19 @@ public final class ListenerService {
         });
     }
 
+    boolean isRelayed() {
+        return relayed;
+    }
+
     ListenerConnectionRegistry connections() {
         return connections;
     }
 
     /** Assigns a socket to the next event loop. {@code tls} is null for plain TCP. */
-    void accept(DuplexChannel accepted, @Nullable TlsServerContext tls) {
+    void accept(DuplexChannel accepted, SocketAccount account, @Nullable TlsServerContext tls) {
         if (!connections.admit(accepted.localAddress(), accepted.remoteAddress())) {
             accepted.unsafe().closeForcibly();
+            account.close();
             return;
         }
         NettyLoop loop = loops.loop(next);
@@ -68,32 +72,34 @@ public final class ListenerService {
         try {
             loops.configure(accepted, options);
         } catch (ChannelException e) { // the peer may be gone already
-            discard(accepted, e);
+            discard(accepted, account, e);
             return;
         }
         if (options.clients().isProxy(accepted.remoteAddress())) {
             accepted.pipeline().addLast(new HAProxyMessageDecoder(MAX_PROXY_EXTENSION_BYTES));
         }
-        SslHandler handler = tls == null ? null : tls.handler(loops.allocator());
+        MeteredTlsHandler handler = tls == null ? null : tls.handler(loops.allocator());
         if (handler != null) {
             accepted.pipeline().addLast(handler);
         }
         NettyConnection connection = new NettyConnection(
-                loop, loop.coalescer(), accepted, handler, protocols, options, connections, loop.failures());
+                loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections,
+                loop.failures());
         if (relayed) {
             connection.expectRelayHeader();
         }
         accepted.pipeline().addLast(connection);
         loop.eventLoop().register(accepted).addListener(registered -> {
             if (!registered.isSuccess()) {
-                discard(accepted, registered.cause());
+                discard(accepted, account, registered.cause());
             }
         });
     }
 
-    private void discard(Channel accepted, Throwable cause) {
+    private void discard(Channel accepted, SocketAccount account, Throwable cause) {
         LOG.debug("Failed to set up an accepted connection: {}", cause.toString());
         accepted.unsafe().closeForcibly();
+        account.close();
         connections.onSetupFailed();
     }
 }

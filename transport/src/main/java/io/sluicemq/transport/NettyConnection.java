@@ -8,23 +8,24 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
-import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.haproxy.HAProxyMessage;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
-import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.transport.LayeredConnection;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.resource.Holder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
@@ -51,14 +52,24 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** More than any protocol needs to recognize its header. */
     private static final int MAX_DETECTION_BYTES = 512;
 
+    private static final int DETECTION_READ_BYTES = 4096;
+
     /** The kernel's TCP state after the peer has half-closed the socket. */
     private static final int TCP_CLOSE_WAIT = 8;
 
+    /** The heap of a buffer that waits in the channel. */
+    private static final int PENDING_WRITE_BYTES = 256;
+
+    /** More than the reads that can follow a pause, unless the peer has closed the socket. */
+    private static final int MAX_PAUSED_INPUT_BYTES = 256 << 10;
+
     private final Loop loop;
+    private final SocketAccount account;
+    private final UnflushedOutput unflushed;
     private final SocketReadCoalescer coalescer;
     private final DuplexChannel channel;
     /** Null for plain TCP. */
-    private final @Nullable SslHandler tls;
+    private final @Nullable MeteredTlsHandler tls;
 
     private final List<Protocol> protocols;
     private final ListenerOptions options;
@@ -88,6 +99,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private @Nullable RelayHeader relay;
 
     private final OutputBuffer output = new OutputBuffer();
+    private @Nullable StagedOutput staged;
+    /** The size of the buffers as {@link #unflushed} knows it. */
+    private int countedBytes;
+    /** Whether the account has refused output since the last flush. */
+    private boolean throttled;
     private boolean flushScheduled;
     private boolean transferring;
     private boolean lastWritable = true;
@@ -96,7 +112,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private long sentBytes;
     private @Nullable String failure;
     private boolean authenticated;
-    private boolean loginDeferred;
     private boolean closing;
     private boolean finishing;
     private boolean lastBytesSent;
@@ -105,14 +120,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     NettyConnection(
             Loop loop,
             SocketReadCoalescer coalescer,
+            UnflushedOutput unflushed,
+            SocketAccount account,
             DuplexChannel channel,
-            @Nullable SslHandler tls,
+            @Nullable MeteredTlsHandler tls,
             List<Protocol> protocols,
             ListenerOptions options,
             ListenerConnectionRegistry connections,
             TaskFailureHandler failures) {
         this.loop = loop;
         this.coalescer = coalescer;
+        this.unflushed = unflushed;
+        this.account = account;
         this.channel = channel;
         this.tls = tls;
         this.protocols = protocols;
@@ -124,13 +143,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
-        ReceiveBufferAllocator.limit(channel, () -> engine == null ? Integer.MAX_VALUE : engine.maxReadBytes());
+        ReceiveBufferAllocator.limit(channel,
+                () -> Math.min(account.windowBytes(), engine == null ? DETECTION_READ_BYTES : engine.maxReadBytes()));
     }
 
     @Override
     public void channelActive(ChannelHandlerContext active) {
         origin = ConnectionOrigin.accepted(channel, options.clients());
-        timeout = loop.schedule(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
+        timeout = loop.scheduleTimeout(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
+        account.attach(this);
         if (!connections.register(this)) {
             abort();
         }
@@ -143,6 +164,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (message instanceof HAProxyMessage header) {
             proxied = true;
             origin = origin().behindProxy(channel, header);
+            account.setSource(origin.host());
             header.release();
             return;
         }
@@ -154,12 +176,25 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         input = input == null ? in : InputCumulator.join(input, in);
+        if (!isReading() && input.readableBytes() > MAX_PAUSED_INPUT_BYTES) {
+            // Netty reads all remaining input of a socket that its peer has closed, even while reading is paused.
+            chargeInput();
+            if (account.isExhausted()) {
+                account.abortForMemory();
+            }
+        }
         deliver();
     }
 
     @Override
     public void channelReadComplete(ChannelHandlerContext reading) {
         trimInput();
+        if (!authenticated && !closing) {
+            if (tls != null && engine == null) {
+                account.onHandshakeStep();
+            }
+            account.onReceived(tls == null ? receivedBytes : tls.receivedBytes());
+        }
     }
 
     /** Passes buffered input to the engine unless reading is paused, and retains what it does not consume. */
@@ -168,6 +203,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         delivering = true;
+        int available = input.readableBytes();
         try {
             if (engine != null || detectProtocol(input)) {
                 requireNonNull(engine).input(input);
@@ -176,6 +212,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             fail(e);
         } finally {
             delivering = false;
+        }
+        if (input.readableBytes() < available) {
+            account.onInputConsumed();
         }
         if (closing || !input.isReadable()) {
             releaseInput();
@@ -187,6 +226,16 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (input != null && !delivering) {
             input = InputCumulator.trim(input, channel.alloc());
         }
+        chargeInput();
+    }
+
+    private void chargeInput() {
+        account.setInput((input == null ? 0L : input.capacity()) + (tls == null ? 0 : tls.retainedBytes()));
+    }
+
+    /** Returns whether a client that is still connected waits for the broker to process its input. */
+    boolean isBlockedByBroker() {
+        return (paused || redeliveryDue) && !inputEnded;
     }
 
     /** Does nothing while the engine is reading the buffer; {@link #deliver} releases it afterwards. */
@@ -212,6 +261,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     public void pauseReading() {
         loop.assertCurrent();
         paused = true;
+        account.onPaused(true);
         adjustReading();
     }
 
@@ -220,6 +270,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         loop.assertCurrent();
         if (paused) {
             paused = false;
+            account.onPaused(false);
             redeliver();
         }
     }
@@ -368,6 +419,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             } else if (header != null) {
                 relayHeaderExpected = false;
                 origin = new ConnectionOrigin(header.connection(), header.client());
+                account.setSource(origin.host());
                 relay = header;
                 out().writeByte(RelayHeader.ACCEPTED);
             }
@@ -414,23 +466,53 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public ByteBuf out() {
         loop.assertCurrent();
+        unflushed.beforeWrite(this);
         if (output.isFull()) {
             transfer();
         }
         scheduleFlush();
-        return output.buffer(channel.alloc());
+        return output.buffer(channel.alloc(), account);
     }
 
     @Override
     public boolean isWritable() {
         loop.assertCurrent();
-        return output.isWithinIterationLimit() && channel.bytesBeforeUnwritable() > output.bufferedBytes();
+        if (!output.isWithinIterationLimit() || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
+            return false;
+        }
+        boolean allowed = account.allowsOutput(output.bufferedBytes() + stagedBytes().readableBytes());
+        throttled |= !allowed;
+        return allowed;
     }
 
     @Override
-    public void limitOutput(int bytes) {
-        channel.config().setWriteBufferWaterMark(new WriteBufferWaterMark(
-                Math.min(bytes / 4, options.lowWaterBytes()), Math.min(bytes, options.highWaterBytes())));
+    public void beforeStaging(StagedOutput layer) {
+        staged = layer;
+        unflushed.beforeWrite(this);
+        scheduleFlush();
+    }
+
+    private ByteBuf stagedBytes() {
+        return staged != null && staged.stagedBytes() instanceof ByteBuf bytes ? bytes : Unpooled.EMPTY_BUFFER;
+    }
+
+    /** Returns by how many bytes the buffers of unflushed output have grown since the last call. */
+    int recountUnflushed() {
+        int before = countedBytes;
+        countedBytes = output.capacity() + stagedBytes().capacity();
+        return countedBytes - before;
+    }
+
+    /** Passes the collected output to the socket without calling the engine. */
+    void sendUnflushed() {
+        try {
+            if (staged != null) {
+                staged.flushStaged();
+            }
+            transfer();
+        } catch (RuntimeException | Error e) {
+            fail(e); // a partial frame may have been sent, so the stream is unusable
+        }
     }
 
     @Override
@@ -439,9 +521,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         requireNonNull(context).writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(_ -> channel.shutdownOutput());
     }
 
-    private void scheduleFlush() {
+    void scheduleFlush() {
         if (!flushScheduled) {
             flushScheduled = true;
+            unflushed.onFlushScheduled(this);
             loop.atIterationEnd(flushTask);
         }
     }
@@ -461,20 +544,33 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (!output.isWithinIterationLimit()) {
             scheduleFlush();
         }
+        account.onHandshakeStep();
+        int heldBytes = bytes.capacity() + PENDING_WRITE_BYTES;
         transferring = true;
-        requireNonNull(context).writeAndFlush(bytes, channel.voidPromise());
+        ChannelFuture write = requireNonNull(context).writeAndFlush(bytes, channel.voidPromise().unvoid());
         transferring = false;
+        if (!write.isDone()) {
+            account.addOutput(heldBytes);
+            write.addListener(_ -> onSent(heldBytes));
+        }
         checkOutputLimit();
     }
 
+    private void onSent(int heldBytes) {
+        account.addOutput(-heldBytes);
+        if (throttled || outputBlocked) {
+            scheduleFlush();
+        }
+    }
+
     private void flush() {
-        flushScheduled = false;
         output.startIteration();
-        try {
-            transfer();
-        } catch (RuntimeException | Error e) {
-            fail(e); // a partial frame may have been sent, so the stream is unusable
-            return;
+        sendUnflushed();
+        unflushed.onFlushed(this);
+        flushScheduled = false;
+        throttled = false;
+        if (!output.isWithinIterationLimit() || countedBytes > 0) {
+            scheduleFlush();
         }
         resumeOutput();
     }
@@ -498,7 +594,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         notifyWritability();
         if (channel.isWritable()) {
             notifyEngine(ProtocolEngine::flushed);
-            if (outputBlocked) {
+            if (outputBlocked && !isOutOfMemory()) {
                 outputBlocked = false;
                 redeliver();
             }
@@ -514,15 +610,33 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Stops reading from a peer that is not reading its responses. */
     private void checkOutputLimit() {
-        if (!outputBlocked && !channel.isWritable()
-                && channel.bytesBeforeWritable()
-                        > options.outputLimitBytes() - options.lowWaterBytes()) {
+        boolean overLimit = !channel.isWritable()
+                && channel.bytesBeforeWritable() > options.outputLimitBytes() - options.lowWaterBytes();
+        if (!outputBlocked && (overLimit || isOutOfMemory())) {
             outputBlocked = true;
             adjustReading();
         }
     }
 
-    // ---- closing
+    private boolean isOutOfMemory() {
+        return account.hasUnsentOutput() && account.isExhausted();
+    }
+
+    // ---- the login
+
+    @Override
+    public @Nullable String chargeTo(String virtualHost, String user) {
+        return account.chargeTo(Holder.virtualHost(virtualHost).user(user));
+    }
+
+    @Override
+    public void relayFor(TransportConnection client) {
+        if (client instanceof LayeredConnection layer) {
+            relayFor(layer.socket());
+        } else if (client instanceof NettyConnection socket) {
+            account.shareHolderOf(socket.account);
+        }
+    }
 
     @Override
     public void authenticated() {
@@ -530,26 +644,15 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (!authenticated && !closed) {
             authenticated = true;
             connections.authenticated();
-        }
-        endDeferredLogin();
-    }
-
-    @Override
-    public boolean deferLogin() {
-        loginDeferred = loginDeferred || (!closed && connections.tryDeferLogin());
-        return loginDeferred;
-    }
-
-    void endDeferredLogin() {
-        if (loginDeferred) {
-            loginDeferred = false;
-            connections.onDeferredLoginEnded();
+            account.onLoggedIn();
         }
     }
 
     boolean isAuthenticated() {
         return authenticated;
     }
+
+    // ---- closing
 
     void shutdown(String reason) {
         if (engine == null) {
@@ -567,7 +670,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
         closing = true;
         timeout.cancel();
-        timeout = loop.schedule(options.closeTimeout().toNanos(), this::onCloseTimeout);
+        timeout = loop.scheduleTimeout(options.closeTimeout().toNanos(), this::onCloseTimeout);
         releaseInput();
         scheduleFlush();
         if (draining && !channel.isOpen()) {
@@ -651,6 +754,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         closed = true;
         timeout.cancel();
         releaseInput();
+        account.close();
         connections.unregister(this);
         if (engine != null) {
             failures.runGuarded(engine::closed);

@@ -23,14 +23,18 @@ final class NettyLoop implements Loop {
 
     private static final Logger LOG = LoggerFactory.getLogger(NettyLoop.class);
 
+    private static final long MAX_TIMEOUT_EXTENSION_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final int index;
     private final BatchingEventLoop eventLoop;
     private final TaskFailureHandler failures;
     private final DeferredLoopWork iteration;
+    private final UnflushedOutput unflushed;
     private boolean ending;
     private long executed;
 
-    NettyLoop(int index, BatchingEventLoop eventLoop, TaskFailureHandler failures) {
+    NettyLoop(int index, BatchingEventLoop eventLoop, TaskFailureHandler failures, long maxUnflushedBytes) {
+        this.unflushed = new UnflushedOutput(maxUnflushedBytes);
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
@@ -101,6 +105,31 @@ final class NettyLoop implements Loop {
     }
 
     @Override
+    public Timer scheduleTimeout(long delayNanos, Runnable task) {
+        return new PeerTimeout(Math.max(0, delayNanos), task);
+    }
+
+    /**
+     * Netty polls the sockets before it runs a timer that another timer has started. A timer that is late also waits for
+     * input that the pause has held up elsewhere, such as in a relay or in a TCP retransmission.
+     */
+    private final class PeerTimeout implements Timer {
+
+        private Timer current;
+
+        PeerTimeout(long delayNanos, Runnable task) {
+            long dueNanos = nanoTime() + delayNanos;
+            current = schedule(delayNanos,
+                    () -> current = schedule(Math.min(nanoTime() - dueNanos, MAX_TIMEOUT_EXTENSION_NANOS), task));
+        }
+
+        @Override
+        public void cancel() {
+            current.cancel();
+        }
+    }
+
+    @Override
     public long nanoTime() {
         return System.nanoTime();
     }
@@ -116,6 +145,10 @@ final class NettyLoop implements Loop {
 
     SocketReadCoalescer coalescer() {
         return eventLoop.coalescer;
+    }
+
+    UnflushedOutput unflushed() {
+        return unflushed;
     }
 
     TaskFailureHandler failures() {

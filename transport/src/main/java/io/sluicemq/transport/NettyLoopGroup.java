@@ -5,11 +5,13 @@ import io.netty.buffer.ByteBufAllocatorMetricProvider;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelConfig;
+import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.IoEventLoop;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.epoll.EpollSocketChannelConfig;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.sluicemq.base.Loop;
@@ -29,7 +31,11 @@ public final class NettyLoopGroup implements AutoCloseable {
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
 
+    /** Limits what the kernel holds for a client that does not read. Data in flight does not count. */
+    private static final long KERNEL_UNSENT_BYTES = 256 << 10;
+
     private final SocketIoBackend kind;
+    private final SocketBudget budget;
     private final ByteBufAllocator allocator;
     private final List<NettyLoop> loops = new ArrayList<>();
     private final LoopThreadFactory threads = new LoopThreadFactory();
@@ -42,18 +48,26 @@ public final class NettyLoopGroup implements AutoCloseable {
      * @param failures records exceptions thrown by tasks
      * @param maxReadDelay the maximum delay used to coalesce reads from pipelining clients; zero disables it
      */
+    public NettyLoopGroup(
+            int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay, SocketBudget budget) {
+        this(count, kind, failures, maxReadDelay, budget, PooledByteBufAllocator.DEFAULT);
+    }
+
+    /** Starts event loops whose sockets have no common limits. */
     public NettyLoopGroup(int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay) {
-        this(count, kind, failures, maxReadDelay, PooledByteBufAllocator.DEFAULT);
+        this(count, kind, failures, maxReadDelay, SocketBudget.unlimited());
     }
 
     NettyLoopGroup(
-            int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay,
+            int count, SocketIoBackend kind, TaskFailureHandler failures, Duration maxReadDelay, SocketBudget budget,
             ByteBufAllocator allocator) {
+        this.budget = budget;
         this.kind = kind;
         this.allocator = allocator;
         group = new BatchingGroup(count, threads, kind.handlerFactory(), maxReadDelay.toNanos());
         for (EventExecutor eventLoop : group) {
-            loops.add(new NettyLoop(loops.size(), (BatchingEventLoop) eventLoop, failures));
+            loops.add(new NettyLoop(loops.size(), (BatchingEventLoop) eventLoop, failures,
+                    budget.unflushedBytes() / count));
         }
     }
 
@@ -122,6 +136,17 @@ public final class NettyLoopGroup implements AutoCloseable {
         config.setOption(ChannelOption.TCP_NODELAY, true);
         config.setOption(ChannelOption.SO_KEEPALIVE, true);
         config.setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
+        if (config instanceof EpollSocketChannelConfig epoll) {
+            try {
+                epoll.setTcpNotSentLowAt(KERNEL_UNSENT_BYTES);
+            } catch (ChannelException e) {
+                // Some sandboxes lack the option. The size of the send buffer is then the limit.
+            }
+        }
+    }
+
+    SocketBudget budget() {
+        return budget;
     }
 
     ByteBufAllocator allocator() {

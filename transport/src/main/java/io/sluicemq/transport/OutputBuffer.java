@@ -27,15 +27,19 @@ final class OutputBuffer {
     private long iterationBytes;
 
     /** Returns the buffer to append to, and allocates it if there is none. */
-    ByteBuf buffer(ByteBufAllocator allocator) {
+    ByteBuf buffer(ByteBufAllocator allocator, SocketAccount account) {
         if (buffer == null) {
-            buffer = allocator.directBuffer(expectedBytes);
+            buffer = allocator.directBuffer(Math.min(expectedBytes, account.windowBytes()));
         }
         return buffer;
     }
 
     int bufferedBytes() {
         return buffer == null ? 0 : buffer.readableBytes();
+    }
+
+    int capacity() {
+        return buffer == null ? 0 : buffer.capacity();
     }
 
     boolean isFull() {

@@ -8,7 +8,6 @@ import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.ssl.NotSslRecordException;
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
-import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.handler.ssl.SslProvider;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
@@ -40,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 public final class TcpConnector implements OutboundConnector {
 
     private static final ListenerOptions OPTIONS =
-            ListenerOptions.of("", 0).withLimits(Integer.MAX_VALUE, Integer.MAX_VALUE);
+            ListenerOptions.of("", 0).withMaxConnections(Integer.MAX_VALUE);
 
     private final NettyLoopGroup loops;
     private final Duration timeout;
@@ -147,7 +146,7 @@ public final class TcpConnector implements OutboundConnector {
         }
 
         void start(BridgeTlsConfig tls) {
-            timer = loop.schedule(timeout.toNanos(), () -> fail("timeout resolving the host name"));
+            timer = loop.scheduleTimeout(timeout.toNanos(), () -> fail("timeout resolving the host name"));
             try {
                 lookups.execute(() -> resolve(tls));
             } catch (RejectedExecutionException e) {
@@ -180,19 +179,26 @@ public final class TcpConnector implements OutboundConnector {
 
         private void connectNext() {
             timer.cancel();
+            SocketAccount account = loops.budget().openOutbound(url.host() + ":" + url.port());
+            if (account == null) {
+                fail("no file descriptor is available");
+                return;
+            }
             DuplexChannel socket;
             try {
                 socket = loops.kind().clientChannel();
             } catch (ChannelException e) { // out of file descriptors
+                account.close();
                 fail(describe(e));
                 return;
             }
             channel = socket;
-            timer = loop.schedule(
+            socket.closeFuture().addListener(_ -> account.close());
+            timer = loop.scheduleTimeout(
                     timeout.toNanos(), () -> abandon(socket, "timeout after " + OptionType.DURATION.format(timeout)));
             loops.configure(socket, OPTIONS);
             socket.config().setConnectTimeoutMillis(0);
-            socket.pipeline().addLast(new Handshake(socket));
+            socket.pipeline().addLast(new Handshake(socket, account));
             loop.eventLoop().register(socket); // completes immediately on its own loop
             socket.connect(new InetSocketAddress(addresses.remove(), url.port())).addListener(connected -> {
                 if (!connected.isSuccess()) {
@@ -225,9 +231,11 @@ public final class TcpConnector implements OutboundConnector {
         /** Holds the place of the {@link NettyConnection} until TLS is established. */
         private final class Handshake extends ChannelInboundHandlerAdapter {
             private final DuplexChannel socket;
-            private @Nullable SslHandler tls;
+            private final SocketAccount account;
+            private @Nullable MeteredTlsHandler tls;
 
-            Handshake(DuplexChannel socket) {
+            Handshake(DuplexChannel socket, SocketAccount account) {
+                this.account = account;
                 this.socket = socket;
             }
 
@@ -240,8 +248,7 @@ public final class TcpConnector implements OutboundConnector {
                 } else if (tlsContext == null) {
                     complete();
                 } else {
-                    tls = tlsContext.newHandler(loops.allocator(), url.host(), url.port());
-                    tls.setHandshakeTimeoutMillis(0);
+                    tls = new MeteredTlsHandler(tlsContext.newEngine(loops.allocator(), url.host(), url.port()));
                     socket.pipeline().addFirst(tls);
                 }
             }
@@ -272,7 +279,8 @@ public final class TcpConnector implements OutboundConnector {
                 channel = null;
                 timer.cancel();
                 NettyConnection connection = new NettyConnection(
-                        loop, loop.coalescer(), socket, tls, List.of(), OPTIONS, connections, loop.failures());
+                        loop, loop.coalescer(), loop.unflushed(), account, socket, tls, List.of(), OPTIONS, connections,
+                        loop.failures());
                 socket.pipeline().replace(this, null, connection);
                 connection.startOutbound(handler);
             }

@@ -12,8 +12,10 @@ import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.ConnectionTable;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -39,6 +41,7 @@ public final class TcpListener {
     static final Duration MAX_WAIT = Duration.ofSeconds(5);
 
     private final SocketIoBackend backend;
+    private final SocketBudget budget;
     private final EventLoop eventLoop;
     private final ListenerOptions options;
     private final Acceptor acceptor = new Acceptor();
@@ -59,6 +62,7 @@ public final class TcpListener {
 
     private TcpListener(NettyLoopGroup loops, ListenerOptions options) {
         this.backend = loops.kind();
+        this.budget = loops.budget();
         this.eventLoop = loops.loop(0).eventLoop();
         this.channel = backend.serverChannel();
         this.address = new InetSocketAddress(options.host(), options.port());
@@ -236,27 +240,65 @@ public final class TcpListener {
                 .reduce(portClosed, CompletableFuture::allOf);
     }
 
+    private record AdmittedSocket(DuplexChannel channel, SocketAccount account) {}
+
     /** Passes accepted sockets to the current service. Runs on the accepting loop. */
     @ChannelHandler.Sharable
     private final class Acceptor extends ChannelInboundHandlerAdapter {
 
         private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
         /** The sockets that wait for a service, with their timeouts. They belong to no loop and are not read. */
-        private final Map<DuplexChannel, Future<?>> parked = new LinkedHashMap<>();
+        private final Map<AdmittedSocket, Future<?>> parked = new LinkedHashMap<>();
+        /** The sockets that wait for the budget. Accepting stops meanwhile, so the others wait in the kernel's queue. */
+        private final ArrayDeque<DuplexChannel> waiting = new ArrayDeque<>();
+        private final Runnable onAvailable = this::admitLater;
+        private @Nullable Future<?> retry;
 
         private @Nullable ListenerService target;
         private @Nullable ListenerService refusal;
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
-            DuplexChannel accepted = (DuplexChannel) message;
+            waiting.addLast((DuplexChannel) message);
+            admitWaiting();
+        }
+
+        /** May be called on any thread. */
+        private void admitLater() {
+            try {
+                eventLoop.execute(this::admitWaiting);
+            } catch (RejectedExecutionException e) {
+                LOG.debug("The listener on {} has stopped, and has closed its waiting sockets", address);
+            }
+        }
+
+        private void admitWaiting() {
+            if (retry != null) {
+                retry.cancel(false);
+                retry = null;
+            }
+            while (!waiting.isEmpty() && admit(waiting.getFirst()) instanceof SocketAccount account) {
+                dispatch(new AdmittedSocket(waiting.removeFirst(), account));
+            }
+            if (channel.isOpen()) {
+                channel.config().setAutoRead(waiting.isEmpty());
+            }
+            if (!waiting.isEmpty()) {
+                retry = eventLoop.schedule(this::admitWaiting, ConnectionTable.RETRY_NANOS, TimeUnit.NANOSECONDS);
+            }
+        }
+
+        private @Nullable SocketAccount admit(DuplexChannel accepted) {
+            return budget.admitOrWait(ConnectionOrigin.accepted(accepted, options.clients()).host(), tls.get() != null,
+                    target != null && target.isRelayed(), onAvailable);
+        }
+
+        private void dispatch(AdmittedSocket accepted) {
             if (target != null) {
-                target.accept(accepted, tls.get());
-            } else if (parked.size() < options.maxUnauthenticated()) {
+                target.accept(accepted.channel(), accepted.account(), tls.get());
+            } else {
                 parked.put(accepted, eventLoop
                         .schedule(() -> refuse(accepted), MAX_WAIT.toNanos(), TimeUnit.NANOSECONDS));
-            } else {
-                refuse(accepted);
             }
         }
 
@@ -265,13 +307,13 @@ public final class TcpListener {
             if (next != null) {
                 parked.forEach((accepted, timeout) -> {
                     timeout.cancel(false);
-                    next.accept(accepted, tls.get());
+                    next.accept(accepted.channel(), accepted.account(), tls.get());
                 });
                 parked.clear();
             }
         }
 
-        private void refuse(DuplexChannel accepted) {
+        private void refuse(AdmittedSocket accepted) {
             Future<?> timeout = parked.remove(accepted);
             if (timeout != null) {
                 timeout.cancel(false);
@@ -279,15 +321,18 @@ public final class TcpListener {
             synchronized (TcpListener.this) {
                 retired = retired.plus(new ListenerCounters(0, 0, 0, 1, 0, 0, 0));
             }
-            if (timeout == null || refusal == null || stopped) {
-                accepted.unsafe().closeForcibly();
+            if (refusal == null || stopped) {
+                accepted.channel().unsafe().closeForcibly();
+                accepted.account().close();
             } else {
-                refusal.accept(accepted, tls.get());
+                refusal.accept(accepted.channel(), accepted.account(), tls.get());
             }
         }
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
+            waiting.forEach(each -> each.unsafe().closeForcibly());
+            waiting.clear();
             List.copyOf(parked.keySet()).forEach(this::refuse);
         }
 
@@ -301,9 +346,7 @@ public final class TcpListener {
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
             logFailure(cause);
             context.channel().config().setAutoRead(false);
-            context.executor().schedule(
-                    () -> context.channel().config().setAutoRead(true), ACCEPT_BACKOFF_MILLIS,
-                    TimeUnit.MILLISECONDS);
+            context.executor().schedule(this::admitWaiting, ACCEPT_BACKOFF_MILLIS, TimeUnit.MILLISECONDS);
         }
     }
 }

@@ -55,6 +55,9 @@ public final class TlsServerContext {
         }
     }
 
+    /** Clients without a login can fill the cache. Those that support session tickets do not need it. */
+    private static final int MAX_CACHED_SESSIONS = 512;
+
     private final SslContext context;
     private final X509Certificate leaf;
     private final Version minVersion;
@@ -92,6 +95,7 @@ public final class TlsServerContext {
         SslContextBuilder builder = SslContextBuilder.forServer(identity.key(), chain)
                 .sslProvider(SslProvider.JDK)
                 .protocols(minVersion.protocols)
+                .sessionCacheSize(MAX_CACHED_SESSIONS)
                 .clientAuth(clientAuth.netty);
         X509Certificate[] issuers = clientCa == null
                 ? new X509Certificate[0]
@@ -149,10 +153,8 @@ public final class TlsServerContext {
     }
 
     /** Creates the handler for one connection, which enforces its own handshake timeout. */
-    SslHandler handler(ByteBufAllocator allocator) {
-        SslHandler handler = context.newHandler(allocator);
-        handler.setHandshakeTimeoutMillis(0);
-        return handler;
+    MeteredTlsHandler handler(ByteBufAllocator allocator) {
+        return new MeteredTlsHandler(context.newEngine(allocator));
     }
 
     /** Returns the subject of the verified client certificate, or null if the client sent none. */

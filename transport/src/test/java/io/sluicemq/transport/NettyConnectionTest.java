@@ -31,7 +31,7 @@ class NettyConnectionTest {
     private static final int HIGH = 4000;
     private static final int OUTPUT_LIMIT = 8000;
     private static final ListenerOptions OPTIONS = new ListenerOptions(
-            "127.0.0.1", 0, 1, 10, 10, Duration.ofSeconds(10), Duration.ofSeconds(2), LOW, HIGH, OUTPUT_LIMIT, null,
+            "127.0.0.1", 0, 1, 10, Duration.ofSeconds(10), Duration.ofSeconds(2), LOW, HIGH, OUTPUT_LIMIT, null,
             ClientPolicy.DEFAULT);
 
     private final UnpooledByteBufAllocator allocator = new UnpooledByteBufAllocator(true);
@@ -575,6 +575,8 @@ class NettyConnectionTest {
                     .addLast(new NettyConnection(
                             loop,
                             new SocketReadCoalescer(0, () -> true, 0),
+                            new UnflushedOutput(Long.MAX_VALUE),
+                            SocketBudget.unlimited().admitOrWait("client", false, false, () -> {}),
                             channel,
                             null,
                             List.of(new StubProtocol("ECHO", sessions)),

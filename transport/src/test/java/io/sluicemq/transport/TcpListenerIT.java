@@ -11,6 +11,9 @@ import io.netty.buffer.UnpooledByteBufAllocator;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.BufferedInputStream;
@@ -35,12 +38,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.Parameter;
@@ -94,7 +99,7 @@ class TcpListenerIT {
 
     @BeforeEach
     void start() {
-        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1), allocator);
+        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1), SocketBudget.unlimited(), allocator);
     }
 
     @AfterEach
@@ -241,7 +246,7 @@ class TcpListenerIT {
     @Test
     void shouldRefuseConnectionsBeyondTheLimit() throws Exception {
         try (var log = new LogCapture()) {
-            listen(OPTIONS.withLimits(3, 100), StubProtocol.echo());
+            listen(OPTIONS.withMaxConnections(3), StubProtocol.echo());
             for (int i = 0; i < 3; i++) {
                 ping(connect());
             }
@@ -258,22 +263,70 @@ class TcpListenerIT {
     }
 
     @Test
-    void shouldRefuseUnauthenticatedConnectionsBeyondTheLimit() throws Exception {
+    @Tag("extended")
+    void shouldReplaceAnIdleUnauthenticatedConnectionAtTheLimit() throws Exception {
+        limit(1, 1 << 20);
         try (var log = new LogCapture()) {
-            listen(OPTIONS.withLimits(100, 2), StubProtocol.echo());
+            listen(OPTIONS.withTimeouts(Duration.ofMinutes(5), Duration.ofSeconds(2)), StubProtocol.echo());
             ping(connect());
+            Socket idle = connect();
             ping(connect());
-            connect();
-            connect();
-            assertRefused(connect());
-            assertThat(log.atLeast(Level.WARN)).singleElement()
-                    .satisfies(
-                            event -> assertThat(event.getFormattedMessage()).contains("unauthenticated connections"));
 
-            sockets.get(2).close();
-            await().until(() -> listener.counters().unauthenticated() == 1);
-            ping(connect());
+            assertRefused(idle);
+            await().until(() -> listener.counters().open() == 2);
+            assertThat(log.messages(Level.WARN)).singleElement().asString().contains("unauthenticated connections");
         }
+    }
+
+    @Test
+    void shouldChargeUnsentOutputUntilThePeerHasReadIt() throws Exception {
+        ResourceRegistry resources = limit(10, 1 << 20);
+        LongSupplier charged = () -> resources.usage().stream()
+                .filter(each -> each.resource() == Resource.DIRECT_MEMORY).mapToLong(ResourceUsage::used).sum();
+        listen(OPTIONS, new StubProtocol("POUR", wire -> new FloodingEngine(wire, new AtomicLong(), 8 << 20)));
+        Socket reader = connect();
+        send(reader, "POUR");
+        await().until(() -> charged.getAsLong() > 0);
+
+        reader.getInputStream().skipNBytes(8 << 20);
+        await().until(() -> charged.getAsLong() == 0);
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldReadTheSocketBeforeATimeoutThatWasDueEarlier() throws Exception {
+        var opened = new CompletableFuture<TransportConnection>();
+        listen(OPTIONS, new StubProtocol("ECHO", wire -> {
+            opened.complete(wire);
+            return StubProtocol.echo().open(wire);
+        }));
+        Socket socket = connect();
+        socket.setTcpNoDelay(true);
+        ping(socket);
+        TransportConnection wire = opened.get();
+        var frozen = new CompletableFuture<Long>();
+        var resumed = new CompletableFuture<Void>();
+        var receivedAtTimeout = new CompletableFuture<Long>();
+        wire.loop().execute(() -> {
+            wire.loop().schedule(0, () -> {
+                frozen.complete(wire.receivedBytes());
+                resumed.join();
+            });
+            wire.loop().scheduleTimeout(0, () -> receivedAtTimeout.complete(wire.receivedBytes()));
+        });
+        long before = frozen.get();
+        send(socket, "x");
+        resumed.complete(null);
+
+        assertThat(receivedAtTimeout.get()).isEqualTo(before + 1);
+    }
+
+    private ResourceRegistry limit(int handshakes, long bufferBytes) {
+        var resources = new ResourceRegistry();
+        var budget = new SocketBudget(new SocketBudget.Limits(100, false, handshakes, 1 << 20, bufferBytes), resources);
+        loops.close();
+        loops = new NettyLoopGroup(2, kind, failures, Duration.ofMillis(1), budget, allocator);
+        return resources;
     }
 
     @Test
@@ -426,7 +479,7 @@ class TcpListenerIT {
     @Test
     void shouldServeOthersWhileOnePeerFloods() throws Exception {
         loops.close();
-        loops = new NettyLoopGroup(1, kind, failures, Duration.ofMillis(1), allocator);
+        loops = new NettyLoopGroup(1, kind, failures, Duration.ofMillis(1), SocketBudget.unlimited(), allocator);
         listen(OPTIONS, StubProtocol.echo(), new StubProtocol("SINK", SinkingSession::new));
         var stop = new AtomicBoolean();
         List<CompletableFuture<Void>> floods = new ArrayList<>();

@@ -48,7 +48,8 @@ class TlsServerContextIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final UnpooledByteBufAllocator allocator = new UnpooledByteBufAllocator(true);
     private final NettyLoopGroup loops =
-            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ofMillis(1), allocator);
+            new NettyLoopGroup(1, SocketIoBackend.preferred(), failures, Duration.ofMillis(1), SocketBudget.unlimited(),
+                    allocator);
     private final List<Authenticator.Peer> peers = new CopyOnWriteArrayList<>();
     private final List<Socket> sockets = new ArrayList<>();
     private TcpListener listener;
@@ -242,11 +243,10 @@ class TlsServerContextIT {
         TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
                 null, TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2);
         listener = TcpListener.open(
-                loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls).withLimits(10, 2));
+                loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls));
         plain();
         plain();
-        readToEnd(plain());
-        await().until(() -> listener.counters().refused() == 1);
+        await().until(() -> listener.counters().unauthenticated() == 2);
     }
 
     private void sendAndReadToEnd(byte[] bytes) throws IOException {

@@ -9,6 +9,7 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -206,4 +207,14 @@ public interface BrokerAdmin extends MessageAdmin {
 
     /** Completes or forgets any user's branch. The caller must have authorized the operator. */
     CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action);
+
+    /**
+     * Ends the resumable sessions that have had no connection for at least {@code idle}, as if they had expired, and
+     * returns their number once that is durable.
+     *
+     * @param user null for the sessions of all users
+     * @param dryRun whether to only count them
+     */
+    CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
+            boolean dryRun);
 }

@@ -30,7 +30,6 @@ public record MetricsSnapshot(
         long topologyLimitBytes,
         long connectionBytes,
         long connectionLimitBytes,
-        List<ShareMetrics> shares,
         Optional<ResourceAlarmView> resourceAlarm,
         long resourceAlarmNanos,
         List<BrokerOverview.LoopView> loops,
@@ -41,13 +40,6 @@ public record MetricsSnapshot(
         long creditProducers,
         List<QueueView> queues,
         List<AddressMetrics> addresses) {
-
-    /**
-     * One virtual host's share of a broker-wide budget.
-     *
-     * @param limitBytes the usage that it can reach, given what the other virtual hosts use
-     */
-    public record ShareMetrics(String virtualHost, String budget, long usedBytes, long limitBytes) {}
 
     public record ProtocolMetrics(long connections, long channels, long consumers) {
 

@@ -8,6 +8,7 @@ import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.base.resource.ResourceUsage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,9 @@ public interface ServerAdmin {
     List<ListenerView> listeners();
 
     CompletableFuture<ServerMetricsSnapshot> metrics();
+
+    /** Returns the state of the shared resources. A cluster node that does not lead has only those of the process. */
+    List<ResourceUsage> resources();
 
     /** Returns the reasons for not accepting messages that are known without querying the event loops. */
     List<NotReadyReason> notReadyReasons();

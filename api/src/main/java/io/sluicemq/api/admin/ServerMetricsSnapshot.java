@@ -3,6 +3,7 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.HistogramData;
+import io.sluicemq.base.resource.ResourceUsage;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -27,7 +28,8 @@ public record ServerMetricsSnapshot(
         Optional<JournalMetrics> journal,
         List<BridgeStatus> links,
         List<PolicyMetrics> policies,
-        List<IdentityProviderStatus> identityProviders) {
+        List<IdentityProviderStatus> identityProviders,
+        List<ResourceUsage> resources) {
 
     /** The number of one virtual host's stored policies, and the length of their text. */
     public record PolicyMetrics(int count, int characters) {}

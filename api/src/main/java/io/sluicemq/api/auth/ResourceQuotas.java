@@ -4,6 +4,7 @@ import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.MutableLimit;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.RateLimiter;
 
 /**
  * The resource usage and limits of one user or virtual host. Thread-safe.
@@ -12,11 +13,12 @@ import io.sluicemq.base.Quota;
  * @param queues for a user, only the limit: queues outlive users, so they are counted separately by user name
  * @param messageBytes the maximum message size
  */
-public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes) {
+public record ResourceQuotas(Quota connections, Quota channels, Quota queues, MutableLimit messageBytes,
+        RateLimiter publishRate) {
 
     /** Creates quotas without limits. */
     public ResourceQuotas() {
-        this(new Quota(), new Quota(), new Quota(), new MutableLimit());
+        this(new Quota(), new Quota(), new Quota(), new MutableLimit(), new RateLimiter());
     }
 
     public void apply(UserLimits limits) {
@@ -24,5 +26,7 @@ public record ResourceQuotas(Quota connections, Quota channels, Quota queues, Mu
         channels.limit(limits.max(UserLimit.CHANNELS));
         queues.limit(limits.max(UserLimit.QUEUES));
         messageBytes.set(limits.max(UserLimit.MESSAGE_BYTES));
+        publishRate.setRate(
+                new RateLimiter.Rate(limits.max(UserLimit.PUBLISH_RATE), limits.max(UserLimit.PUBLISH_BYTE_RATE)));
     }
 }

@@ -16,7 +16,8 @@ public interface SaslExchange {
      * Evaluates the next response. Must not be called while a callback is pending or after the outcome.
      *
      * @param response null only if the peer sent no initial response, which differs from an empty one
-     * @param callback receives the next step, or {@link BrokerError.LoginRefused}, which ends the exchange
+     * @param callback receives the next step, or an error that ends the exchange: {@link BrokerError.LoginRefused}, or
+     *     {@link BrokerError.Unavailable} if the client should try again later
      */
     void respond(byte @Nullable [] response, Callback<SaslStep> callback);
 }

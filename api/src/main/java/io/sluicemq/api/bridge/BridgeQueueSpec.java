@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param topics selects the topics within the pattern; called on any event loop
  * @param entryTopics selects the topics within any pattern of the link; called on any event loop
  * @param entryQueues selects the local queues whose messages the link transfers; called on any event loop
- * @param always whether to collect messages without interest from the peer
+ * @param always whether to collect messages without interest from the peer, and without a connection
  * @param foreignPeer whether the peer is another product, which needs a transfer for each topic of a message
  */
 public record BridgeQueueSpec(
@@ -64,11 +64,21 @@ public record BridgeQueueSpec(
 
     /** Returns the topic under which a reply is held back. It is a hash, because a name may contain wildcards. */
     public static String replyTopic(Message reply) {
-        return Integer.toHexString(Objects.hashCode(replyAddressOf(reply)));
+        return replyTopic(replyAddressOf(reply));
+    }
+
+    /** Returns the topic of the replies to a temporary destination. */
+    public static String replyTopic(@Nullable String address) {
+        return Integer.toHexString(Objects.hashCode(address));
     }
 
     public boolean isForReplies() {
         return pattern == null;
+    }
+
+    /** Returns whether the queue is deleted when its connection ends. A shard's replies wait for the next one. */
+    public boolean endsWithConnection() {
+        return isForReplies() && !always;
     }
 
     /** Returns whether the pattern has a wildcard. */

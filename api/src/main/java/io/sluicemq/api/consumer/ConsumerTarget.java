@@ -50,6 +50,14 @@ public interface ConsumerTarget {
         disconnectSlowConsumer(DisconnectScope.CHANNEL);
     }
 
+    /**
+     * Reports that the client waits for further messages, which it cannot receive until it acknowledges or commits. The
+     * protocol must send the reason, disconnect the consumer and requeue its unsettled deliveries.
+     */
+    default void onUnacknowledgedLimit(String reason) {
+        onAckTimeout(reason);
+    }
+
     /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
     long sentBytes();
 

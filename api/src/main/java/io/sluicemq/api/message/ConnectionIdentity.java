@@ -1,5 +1,8 @@
 package io.sluicemq.api.message;
 
+import io.sluicemq.base.resource.Holder;
+import org.jspecify.annotations.Nullable;
+
 /**
  * A client connection as messages, queues and bindings know it: compared by reference for exclusive queues, and by
  * {@link #connectionId} for no-local. {@code toString} returns its name. Any event loop may compare it.
@@ -36,6 +39,11 @@ public interface ConnectionIdentity {
     /** Names the client for operators; see {@link #label(String, String, String)}. The text starts with the name. */
     default String label() {
         return toString();
+    }
+
+    /** Returns the connection as a holder of resources, below its user, or null for work that has no connection. */
+    default @Nullable Holder holder() {
+        return null;
     }
 
     /** Returns whether this is the connection of another shard, whose consumers only stand for that shard's own. */

@@ -71,6 +71,18 @@ public record DuplicateId(long scope, long high, long low) {
                 : new DuplicateId(addressHash << 1, withHost, low);
     }
 
+    /**
+     * Returns this ID in an eviction group from 0 to 255, which replaces 8 bits of it. Caches ignore the group when
+     * they compare IDs, so the IDs in older journals remain valid.
+     */
+    public DuplicateId inGroup(int group) {
+        return new DuplicateId(scope, (high & ~0xffL) | (group & 0xff), low);
+    }
+
+    public int group() {
+        return (int) high & 0xff;
+    }
+
     /** Returns false for a sequence in an old journal, which lacks the sign bit that {@link #within} sets. */
     public boolean hasVirtualHost() {
         return !isSequence() || low < 0;

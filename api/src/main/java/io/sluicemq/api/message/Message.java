@@ -149,7 +149,7 @@ public sealed class Message {
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
-        copy.rare = new RareFields(List.of(), nodes, null, null);
+        copy.rare = new RareFields(List.of(), nodes, null, null, null);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
 
@@ -236,8 +236,13 @@ public sealed class Message {
 
     /** Sets the group. A long name is replaced by its hash, because it stays in memory while the message is paged. */
     public Message group(@Nullable String name) {
-        group = name == null || name.length() <= MAX_GROUP_LENGTH ? name : Integer.toHexString(name.hashCode());
+        group = name == null ? null : groupKey(name);
         return this;
+    }
+
+    /** Returns the form in which {@link #group(String)} stores a name. */
+    public static String groupKey(String name) {
+        return name.length() <= MAX_GROUP_LENGTH ? name : Long.toHexString(DuplicateId.of(name).low());
     }
 
     /** Returns the message group, or null. All messages of a group go to one consumer, in order. */
@@ -280,7 +285,7 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message arrivals(@Nullable ArrivalAddresses addresses) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics, rare.retainedBy);
         return this;
     }
 
@@ -306,7 +311,7 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message linkedTopics(@Nullable List<String> topics) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics, rare.retainedBy);
         return this;
     }
 
@@ -316,6 +321,16 @@ public sealed class Message {
      */
     public @Nullable List<String> linkedTopics() {
         return rare.linkedTopics;
+    }
+
+    public Message retainedBy(@Nullable String user) {
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, user);
+        return this;
+    }
+
+    /** Returns the ID of the user who published this as a retained message, or null. Its topic is charged to that user. */
+    public @Nullable String retainedBy() {
+        return rare.retainedBy;
     }
 
     public Message scope(AddressScope value) {
@@ -329,7 +344,7 @@ public sealed class Message {
     }
 
     public Message hiddenKeys(List<String> keys) {
-        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics);
+        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics, rare.retainedBy);
         return this;
     }
 
@@ -523,15 +538,15 @@ public sealed class Message {
 
     /** Fields that most messages lack share one reference, which keeps a message at 96 bytes. */
     private record RareFields(List<String> hiddenKeys, List<String> path, @Nullable ArrivalAddresses arrivals,
-            @Nullable List<String> linkedTopics) {
-        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null);
+            @Nullable List<String> linkedTopics, @Nullable String retainedBy) {
+        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null, null);
 
         static RareFields of(
                 List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals,
-                @Nullable List<String> topics) {
-            return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null
+                @Nullable List<String> topics, @Nullable String retainedBy) {
+            return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null && retainedBy == null
                     ? NONE
-                    : new RareFields(keys, path, arrivals, topics);
+                    : new RareFields(keys, path, arrivals, topics, retainedBy);
         }
     }
 

@@ -1,5 +1,8 @@
 package io.sluicemq.api.message;
 
+import java.util.List;
+import java.util.Set;
+
 /** Selects the messages that a consumer receives. Immutable; called on any event loop. */
 public interface MessageFilter {
 
@@ -9,7 +12,7 @@ public interface MessageFilter {
      */
     String CONVERT_TEXT = "convert_string_expressions:";
 
-    /** The most matching work, in units of {@link #cost}, spent on routing a message or on one consumer's filter. */
+    /** The most work, in units of {@link #cost}, for matching a message's keys and headers against bindings. */
     long MAX_COST = 1 << 24;
 
     /** Work up to this cost is comparable to handling the message, and may be done on another client's behalf. */
@@ -18,9 +21,27 @@ public interface MessageFilter {
     /** Tests a message. Never throws: values that cannot be compared do not match. */
     boolean matches(Message message);
 
+    /** Like {@link #matches(Message)}, with the values that other filters have decoded. */
+    default boolean matches(MessageProperties properties) {
+        return matches(properties.message());
+    }
+
     /** Returns in constant time an upper bound of the work of {@link #matches}, in bytes examined. */
     default long cost(Message message) {
         return message.header().length;
+    }
+
+    /** Returns a closer bound than {@link #cost(Message)}, without the decoding that all filters share. */
+    default long cost(MessageProperties properties) {
+        return cost(properties.message());
+    }
+
+    /**
+     * Derives the conditions by which the filter can be indexed. A matching message satisfies at least one equality of
+     * each set. For example, {@code a = 1 AND b IN ('x', 'y')} has the sets {@code {a=1}} and {@code {b=x, b=y}}.
+     */
+    default List<Set<PropertyEquality>> equalities() {
+        return List.of();
     }
 
     /** Returns the source text, used to display and compare filters. */

@@ -3,6 +3,7 @@ package io.sluicemq.api.message;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,11 @@ public interface MessageFormat {
      */
     default @Nullable Object selectorValue(Message message, String identifier) {
         return headers(message).get(identifier);
+    }
+
+    /** Returns a function that resolves many identifiers like {@link #selectorValue}, and shares the decoding. */
+    default Function<String, @Nullable Object> selectorValues(Message message) {
+        return identifier -> selectorValue(message, identifier);
     }
 
     /** Returns the message group set by the sender, or null. */

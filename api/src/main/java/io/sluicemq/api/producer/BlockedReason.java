@@ -3,7 +3,7 @@ package io.sluicemq.api.producer;
 /**
  * The reason a producer is blocked on an address.
  *
- * @param address empty if a resource alarm blocks the producer, which {@code limit} then describes
+ * @param address empty if a resource alarm or a rate limit blocks the producer, which {@code limit} then describes
  * @param limit a description of the limit reached, such as {@code max-size-bytes 1000000}, or of a slow consumer
  * @param action applies if the producer keeps publishing beyond its connection's limit for parked messages
  */

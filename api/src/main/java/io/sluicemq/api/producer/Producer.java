@@ -108,6 +108,9 @@ public abstract class Producer {
         parkedMessages--;
         if (parkedMessages == 0) {
             blockedReason = null;
+            if (credit != null) {
+                credit.onParkedDrained();
+            }
         }
         onParkedChanged();
     }

@@ -52,6 +52,9 @@ public interface ProducerCredits {
     /** Releases up to {@code messages} of credit that is unused or was spent on messages never published. */
     void release(int messages);
 
+    /** Called by the {@link Producer} when its last parked publish has been admitted or rejected. */
+    void onParkedDrained();
+
     /** Releases all credit and cancels a pending request. The listener is not called again. Idempotent. */
     void close();
 

@@ -86,7 +86,12 @@ public interface ProducerOperations {
     }
 
     /** Returns whether the broker can park a further publish in the journal. */
-    default boolean canParkOnDisk() {
+    default boolean canParkOnDisk(long bodyBytes) {
+        return false;
+    }
+
+    /** Returns whether the rest of the disk allowance is needed for what is in flight when a producer is stopped. */
+    default boolean isDiskAllowanceLow() {
         return false;
     }
 

@@ -13,7 +13,8 @@ public interface Broker {
      *
      * @param loop the calling event loop, which owns the connection
      * @param callback fails with {@link BrokerError.NotFound} for an unknown virtual host, or with
-     *     {@link BrokerError.AccessRefused}, {@link BrokerError.LimitReached} or {@link BrokerError.IdentityInUse}
+     *     {@link BrokerError.AccessRefused}, {@link BrokerError.LimitReached}, {@link BrokerError.Overloaded} or
+     *     {@link BrokerError.IdentityInUse}
      */
     void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback);
 

@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -82,6 +83,9 @@ public interface BrokerSession extends ConnectionIdentity {
 
     ConnectionMemory connectionMemory();
 
+    /** Returns the meter of the time that this connection uses on its event loop. */
+    LoopTimeScheduler.Meter loopTime();
+
     /** Begins a transaction whose timeout closes the connection. */
     Transaction beginTransaction();
 
@@ -133,6 +137,9 @@ public interface BrokerSession extends ConnectionIdentity {
 
         /** Discards all work. The caller again owns the deliveries passed to {@link #settle}. */
         void rollback();
+
+        /** Announces an acknowledgement that the protocol passes to {@link #settle} only when it commits. */
+        default void expectSettlement(Delivery delivery) {}
 
         /** Applies all work. If any queue rejects its messages, nothing is applied and the callback fails. */
         void commit(Callback<@Nullable Void> callback);

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public interface ConnectionMemory {
 
-    /** Charges the bytes and returns null, or returns {@link BrokerError.LimitReached}. */
+    /** Charges the bytes and returns null, or returns {@link BrokerError.Overloaded}. */
     @Nullable
     BrokerError reserve(long bytes);
 

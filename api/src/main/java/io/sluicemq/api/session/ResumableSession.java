@@ -110,7 +110,7 @@ public interface ResumableSession {
     Map<String, Long> values();
 
     /**
-     * Stores a value, or returns {@link BrokerError.LimitReached}. Replacing a value never fails.
+     * Stores a value, or returns {@link BrokerError.Overloaded}. Replacing a value never fails.
      *
      * @param accepted a delivery to settle as accepted, atomically with the change; may be null
      */

@@ -33,7 +33,7 @@ public interface RetainedMessages {
 
         /**
          * Reads the next messages; there are none if the user may not subscribe. Fails with
-         * {@link BrokerError.LimitReached} if topology memory could not keep a replaced message.
+         * {@link BrokerError.Overloaded} if topology memory could not keep a replaced message.
          */
         void read(Callback<Batch> callback);
 

@@ -3,6 +3,7 @@ package io.sluicemq.api.transport;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /** A connection on top of another one, whose event loop, peer and counters it shares. */
 @LoopOwned
@@ -28,6 +29,11 @@ public interface LayeredConnection extends TransportConnection {
     @Override
     default void onCommandsRead(int count) {
         socket().onCommandsRead(count);
+    }
+
+    @Override
+    default @Nullable String chargeTo(String virtualHost, String user) {
+        return socket().chargeTo(virtualHost, user);
     }
 
     @Override

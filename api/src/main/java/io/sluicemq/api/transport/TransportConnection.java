@@ -52,19 +52,23 @@ public interface TransportConnection {
     /** Resumes reading. Retained input is passed to the protocol in a later iteration. */
     void resumeReading();
 
-    /** Stops counting this connection against the limit on unauthenticated connections. */
-    default void authenticated() {}
-
     /**
-     * Asks to stay open beyond the handshake timeout, until {@link #authenticated}. Such connections may use only half
-     * of the limit on unauthenticated connections, so that they cannot keep other clients out.
+     * Charges the socket's file descriptor and buffers to a user instead of its source address or its previous user.
+     *
+     * @return null, or the reason why the user cannot have another connection now
      */
-    default boolean deferLogin() {
-        return false;
+    default @Nullable String chargeTo(String virtualHost, String user) {
+        return null;
     }
 
-    /** Lowers the high-water mark of pending output to at most {@code bytes}, or raises it again. */
-    default void limitOutput(int bytes) {}
+    /** Ends the handshake. Until then, the connection may be closed in favor of a new one while its client is idle. */
+    default void authenticated() {}
+
+    /** Charges the buffers of this outbound connection to the holder of the client that it relays. */
+    default void relayFor(TransportConnection client) {}
+
+    /** Counts a layer's buffer as pending output. The layer calls this before each write, and may be flushed meanwhile. */
+    default void beforeStaging(StagedOutput layer) {}
 
     /** Half-closes the socket once pending output is sent, however long that takes. Input continues. */
     default void endOutput() {

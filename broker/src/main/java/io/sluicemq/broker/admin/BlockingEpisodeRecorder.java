@@ -140,7 +140,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     public void onAlarmsChanged() {
         ResourceAlarmMonitor alarms = contexts[0].alarms;
         update(MEMORY, alarms.hasMemoryAlarm());
-        update(DISK, alarms.hasDiskAlarm());
+        update(DISK, alarms.hasAnyDiskAlarm());
     }
 
     private void update(Subject alarm, boolean active) {
@@ -153,7 +153,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         contexts[0].metrics.episodes.onBlocked(alarm, new CauseSampler() {
             @Override
             public String reason() {
-                return (alarm.equals(MEMORY) ? alarms.memoryReason() : alarms.reason()) + "; "
+                return (alarm.equals(MEMORY) ? alarms.memoryReason() : alarms.diskReason()) + "; "
                         + alarms.blockedProducers() + " blocked";
             }
 
@@ -175,10 +175,10 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         Subject alarm = byDisk ? DISK : MEMORY;
         loop.send(first.loop, () -> {
             first.metrics.episodes.addProducer(alarm, virtualHost, () -> connection);
-            boolean active = byDisk ? first.alarms.hasDiskAlarm() : first.alarms.hasMemoryAlarm();
+            boolean active = byDisk ? first.alarms.hasAnyDiskAlarm() : first.alarms.hasMemoryAlarm();
             if (active && first.metrics.events.isObserved(virtualHost)) {
                 first.metrics.events.onBlocked(alarm, virtualHost, "", connection, "",
-                        String.valueOf(byDisk ? first.alarms.reason() : first.alarms.memoryReason()));
+                        String.valueOf(byDisk ? first.alarms.diskReason() : first.alarms.memoryReason()));
             }
         });
     }

@@ -66,6 +66,7 @@ import io.sluicemq.broker.session.SessionTopology;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.vhost.DeclarationPlan;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -345,7 +346,7 @@ public final class EngineAdmin implements BrokerAdmin {
         if (context.alarms.hasMemoryAlarm()) {
             return context.memory.holders().largestInMemory();
         }
-        return context.alarms.hasDiskAlarm() ? context.memory.holders().largestOnDisk() : List.of();
+        return context.alarms.hasAnyDiskAlarm() ? context.memory.holders().largestOnDisk() : List.of();
     }
 
     @Override
@@ -636,5 +637,12 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action) {
         VirtualHost host = host(virtualHost);
         return host.placement().whileActive(() -> host.xa().resolve(xid, action));
+    }
+
+    @Override
+    public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
+            boolean dryRun) {
+        VirtualHost host = host(virtualHost);
+        return host.placement().whileActive(() -> host.clientSessions().endIdle(user, idle, dryRun));
     }
 }

@@ -8,13 +8,12 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.base.HistogramData;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -141,17 +140,6 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
                 account -> AccountSample.of(account, host.home().loop.nanoTime()).orElse(null));
     }
 
-    private List<MetricsSnapshot.ShareMetrics> shares() {
-        List<MetricsSnapshot.ShareMetrics> all = new ArrayList<>();
-        for (VirtualHost host : hosts) {
-            for (Budget budget : Budget.values()) {
-                Share share = host.shares().of(budget);
-                all.add(new MetricsSnapshot.ShareMetrics(host.name(), budget.label(), share.used(), share.limit()));
-            }
-        }
-        return all;
-    }
-
     private MetricsSnapshot sum(
             List<LoopSample> loops, Optional<ResourceAlarmView> alarm, List<QueueView> queues,
             List<AddressMetrics> addresses) {
@@ -170,9 +158,9 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         MemoryBudget memory = contexts[0].memory.budget();
         return new MetricsSnapshot(
                 counters.values(), counters.removals(), memory.budgetBytes(), memory.transactionBytes().sum(),
-                memory.of(Budget.DUPLICATE_IDS).used() + memory.of(Budget.PRODUCER_SEQUENCES).used(),
-                memory.of(Budget.TOPOLOGY).used(), memory.of(Budget.TOPOLOGY).limit(),
-                memory.of(Budget.CONNECTIONS).used(), memory.of(Budget.CONNECTIONS).limit(), shares(),
+                memory.of(Resource.DUPLICATE_IDS).used() + memory.of(Resource.PRODUCER_SEQUENCES).used(),
+                memory.of(Resource.TOPOLOGY_MEMORY).used(), memory.of(Resource.TOPOLOGY_MEMORY).capacity(),
+                memory.of(Resource.CONNECTION_MEMORY).used(), memory.of(Resource.CONNECTION_MEMORY).capacity(),
                 alarm,
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow, confirmNanos, blockedNanos,

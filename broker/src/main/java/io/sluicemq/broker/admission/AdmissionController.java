@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * one loop. Capacity is reserved in all accounts or none; if one is full, its policy applies. Blocked requests wait in
  * their producer's {@link ProducerWaitQueue}. Owned by the submitting loop.
  *
- * <p>Invariant: a request with no predecessor waits for an alarm or at an account's gate, or is about to.
+ * <p>Invariant: a request with no predecessor waits for an alarm, for a rate limit or at an account's gate, or is about to.
  */
 @LoopOwned
 public final class AdmissionController {
@@ -54,10 +54,12 @@ public final class AdmissionController {
     private InputBudget.@Nullable Account input;
     private long blockedBytes;
 
-    /** The requests without a predecessor that a resource alarm blocks. */
+    /** The requests without a predecessor that a resource alarm or a rate limit blocks. */
     final Set<BlockedRequest> awaitingAlarm = new LinkedHashSet<>(0);
 
     private boolean alarmRetryScheduled;
+    /** Null if no rate limit can apply. */
+    private @Nullable SessionRateLimits rates;
 
     /** Null unless the session defers blocked publishes. */
     @Nullable
@@ -83,6 +85,33 @@ public final class AdmissionController {
     /** Counts the memory of blocked requests as a connection's input. */
     public void chargeTo(InputBudget.Account account) {
         input = account;
+    }
+
+    public void limitRatesWith(SessionRateLimits limits) {
+        rates = limits;
+    }
+
+    /** Another partition has counted the messages of a shard already. */
+    private @Nullable RatePermit newPermit() {
+        return rates != null && rates.isAnySet() && !client.isShard() ? new RatePermit(rates) : null;
+    }
+
+    /** Returns a permit for no messages with the rate limits of a route, or null if that has none. */
+    public @Nullable RatePermit rateLimitsOf(Message address, RoutingResult route) {
+        RatePermit permit = newPermit();
+        if (permit != null) {
+            permit.add(address, route.targets(), 0, 0);
+        }
+        return permit == null || permit.isEmpty() ? null : permit;
+    }
+
+    /** Returns a rate limit for which a request or a producer's credit waits, or null. */
+    public @Nullable BlockedReason blockingRateLimit() {
+        return rates == null || rates.waiting.isEmpty() ? null : rates.waiting.iterator().next().reason();
+    }
+
+    boolean requestsTimeOut() {
+        return rates != null && rates.listener.requestsTimeOut();
     }
 
     /** Returns the memory that blocked requests use. */
@@ -129,7 +158,7 @@ public final class AdmissionController {
         request.markSubmitted(nextSequence++, sinceNanos);
         if (!waitQueues.isEmpty() && mustFollow(key, request.orderKeys())) {
             addBlocked(request, key).blockBehindPredecessor();
-        } else if (blockingAlarm(request) instanceof BlockedReason alarm) {
+        } else if (alarmOrRateLimit(request) instanceof BlockedReason alarm) {
             addBlocked(request, key).block(null, alarm);
         } else if (tryAdmit(request, null) instanceof CapacityAccount full) {
             addBlocked(request, key).block(full, null);
@@ -152,10 +181,21 @@ public final class AdmissionController {
     }
 
     /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
-    private @Nullable BlockedReason blockingAlarm(AdmissionRequest request) {
+    private @Nullable BlockedReason alarmOrRateLimit(AdmissionRequest request) {
         boolean deferred = deferrer != null
                 && Arrays.stream(request.targets()).anyMatch(target -> target.queue().role() == QueueRole.DEFERRAL);
-        return deferred ? null : request.blockingAlarm();
+        if (!deferred && request.blockingAlarm() instanceof BlockedReason alarm) {
+            request.cancelRateWait();
+            return alarm;
+        }
+        if (request.permit == null && newPermit() instanceof RatePermit permit) {
+            request.permit = permit;
+            request.addMessagesTo(permit);
+            if (deferred) {
+                permit.overdraw();
+            }
+        }
+        return request.permit == null ? null : request.permit.advance(request.overdraft());
     }
 
     /** Retries the requests that wait for an alarm, in a later task, because the caller may be admitting a request. */
@@ -190,7 +230,7 @@ public final class AdmissionController {
                 continue; // its session closed while earlier requests were admitted
             }
             AdmissionRequest request = next.request();
-            if (blockingAlarm(request) instanceof BlockedReason alarm) {
+            if (alarmOrRateLimit(request) instanceof BlockedReason alarm) {
                 next.awaitAlarm(alarm);
                 continue;
             }

@@ -32,6 +32,10 @@ public abstract class AdmissionRequest {
     boolean[] reserved = {};
     /** Gates that already served this request. Without this it could move between several gates forever. */
     Set<CapacityAccount> servedGates = Set.of();
+    /** Null until the request has no predecessor and a rate limit may apply. */
+    @Nullable
+    RatePermit permit;
+
     private long seq;
     private long sinceNanos;
 
@@ -82,6 +86,15 @@ public abstract class AdmissionRequest {
      */
     protected @Nullable BlockedReason blockingAlarm() {
         return null;
+    }
+
+    /** Adds the messages that count against rate limits. */
+    protected void addMessagesTo(RatePermit rates) {}
+
+    final void cancelRateWait() {
+        if (permit != null) {
+            permit.cancel();
+        }
     }
 
     /** Called once capacity is reserved in each target for which {@link #isReserved} is true. */

@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An admission request that waits for capacity or for a resource alarm. Owned by the submitting loop.
+ * An admission request that waits for capacity, or for a resource alarm or rate limit, which it treats alike. Owned by the submitting loop.
  *
  * <p>Invariant: a request without a predecessor waits for an alarm, is backing off or has exactly one
  * {@link CapacityRequest}, at a gate or in flight. A request with a predecessor has no ticket.
@@ -149,6 +149,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     void unblock() {
         finished = true;
+        request.cancelRateWait();
         stopTimers();
         leaveGate();
         admission.awaitingAlarm.remove(this);
@@ -176,7 +177,32 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         alarm = reason;
         stopTimers();
         admission.awaitingAlarm.add(this);
+        if (request.permit instanceof RatePermit permit && permit.reason() != null) {
+            awaitRateLimit(permit);
+        }
         request.onBlockedReasonChanged(reason);
+    }
+
+    /** A call that would time out in the client passes early. Its producer then waits for credit instead. */
+    private void awaitRateLimit(RatePermit permit) {
+        permit.await(this::retryRateLimit);
+        if (admission.deferrer instanceof PublishDeferrer deferrer && admission.requestsTimeOut()) {
+            timeoutTimer = loop.schedule(request.sinceNanos() + deferrer.delayNanos - loop.nanoTime(), () -> {
+                if (isAwaited()) {
+                    permit.overdraw();
+                    retryRateLimit();
+                }
+            });
+        }
+    }
+
+    private void retryRateLimit() {
+        admission.awaitingAlarm.remove(this);
+        admission.retry(this, null);
+    }
+
+    private boolean isAwaited() {
+        return waitQueue.requests().size() == 1 || parkedBytes() <= MAX_AWAITED_BYTES;
     }
 
     /** Waits at the gate of the full account. */
@@ -283,7 +309,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     /** A full deferral queue only slows down a client that waits for its response, because the call would time out. */
     private void overdraw() {
         timeoutTimer = null;
-        if (ticket != null && (waitQueue.requests().size() == 1 || parkedBytes() <= MAX_AWAITED_BYTES)) {
+        if (ticket != null && isAwaited()) {
             CapacityAccount full = account();
             long bytes = request.neededBytes(full);
             long messages = request.neededMessages(full);

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.admission;
 
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 
 /**
  * Marks the completion of a publish that another broker has already confirmed. A full account neither blocks nor refuses
@@ -14,4 +15,9 @@ public interface CapacityOverdraft {
     }
 
     void onOverdrawn(CapacityAccount account);
+
+    /** Returns whether the message passes the rate limit of an address before its turn. It counts in either case. */
+    default boolean tryExceed(PublishRateLimit limit) {
+        return false;
+    }
 }

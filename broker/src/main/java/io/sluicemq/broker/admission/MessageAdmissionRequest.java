@@ -44,6 +44,11 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
         return List.of(message);
     }
 
+    @Override
+    protected final void addMessagesTo(RatePermit rates) {
+        rates.add(routedMessages().getFirst(), targets(), message.sizeBytes());
+    }
+
     private @Nullable RetainedTopics retained() {
         return routed.length > 0 && routedMessages().getFirst().scope() == AddressScope.RETAINED
                 ? routed[0].queue().retained()

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
@@ -28,6 +29,7 @@ final class ChunkWriter implements BodyWriter {
     private final BrokerJournal journal;
     /** Null for the broker's own writers. */
     final InputBudget.@Nullable Account input;
+    final @Nullable ConnectionDiskState disk;
     private final int maxChunkBytes;
     private @Nullable ChunkSequence sequence;
     /** The bytes between position and limit are not yet in the journal. */
@@ -47,7 +49,9 @@ final class ChunkWriter implements BodyWriter {
     private @Nullable BrokerError failure;
     private @Nullable Callback<ChunkedBody> finishing;
 
-    ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input) {
+    ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input,
+            @Nullable ConnectionDiskState disk) {
+        this.disk = disk;
         this.journal = journal;
         this.input = input;
         this.maxChunkBytes = journal.maxChunkBytes();
@@ -79,7 +83,7 @@ final class ChunkWriter implements BodyWriter {
             piece.get(piece.position(), prefix, length, prefix.length - length);
         }
         length = (int) bytes;
-        store.onPartialBytes(piece.remaining());
+        store.onPartialBytes(this, piece.remaining());
         return append(piece.duplicate());
     }
 
@@ -173,6 +177,11 @@ final class ChunkWriter implements BodyWriter {
         return !waiting;
     }
 
+    /** Whether its connection has reached its share of the disk. */
+    boolean isLimited() {
+        return disk != null && disk.isLimited();
+    }
+
     String virtualHost() {
         return input == null ? "" : input.virtualHost();
     }
@@ -187,7 +196,7 @@ final class ChunkWriter implements BodyWriter {
         int chunks = 0;
         int bytes = 0;
         boolean isNew = sequence == null;
-        while ((long) buffer.remaining() + piece.remaining() >= minBytes) {
+        while ((long) buffer.remaining() + piece.remaining() >= minBytes && !isLimited()) {
             int first = Math.min(buffer.remaining(), maxChunkBytes);
             int second = Math.min(piece.remaining(), maxChunkBytes - first);
             ChunkSequence appended = journal.appendChunk(

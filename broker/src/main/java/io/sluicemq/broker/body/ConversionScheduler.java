@@ -7,7 +7,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.journal.HeapBody;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -15,12 +15,12 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** Admits one loop's conversions. Those of a virtual host start in the order of their requests. */
+/** Admits one loop's conversions. Those of a user start in the order of their requests. */
 @LoopOwned
 final class ConversionScheduler {
 
     /** Each running conversion does one slice of work per iteration of the loop. */
-    private static final int MAX_RUNNING_PER_HOST = 8;
+    private static final int MAX_RUNNING_PER_USER = 8;
 
     private final LoopBodyStore store;
     private final Set<Request> waiting = new LinkedHashSet<>();
@@ -37,8 +37,8 @@ final class ConversionScheduler {
         for (Request request : List.copyOf(waiting)) {
             Share share = request.share;
             if (!exhausted.contains(share)
-                    && running.stream().filter(each -> each.share == share).count() < MAX_RUNNING_PER_HOST
-                    && share.acquireOrWait(request.bytes, admitLater)) {
+                    && running.stream().filter(each -> each.share.equals(share)).count() < MAX_RUNNING_PER_USER
+                    && share.acquireOrWait(request.bytes, request)) {
                 waiting.remove(request);
                 running.add(request);
                 request.heldBytes = request.bytes;
@@ -50,7 +50,7 @@ final class ConversionScheduler {
         }
     }
 
-    private final class Request implements ConversionStore.Reservation {
+    private final class Request implements ConversionStore.Reservation, Runnable {
         final Share share;
         final long bytes;
         final Runnable onGranted;
@@ -62,8 +62,15 @@ final class ConversionScheduler {
             this.onGranted = onGranted;
         }
 
+        /** Called on any thread when the request fits. */
+        @Override
+        public void run() {
+            admitLater.run();
+        }
+
         @Override
         public void reduceTo(long keptBytes) {
+            share.ledger().cancelWait(this);
             long released = Math.max(0, heldBytes - keptBytes);
             heldBytes -= released;
             share.release(released);
@@ -74,11 +81,11 @@ final class ConversionScheduler {
         }
     }
 
-    ConversionStore forHost(Share share) {
+    ConversionStore forUser(Share share) {
         return new ConversionStore() {
             @Override
             public long maxBytes() {
-                return Math.min(share.maxBytes(), BodyStore.MAX_HEAP_BYTES);
+                return Math.min(share.maxLimit(), BodyStore.MAX_HEAP_BYTES);
             }
 
             @Override

@@ -11,17 +11,20 @@ import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
+import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.JournalState;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -53,6 +56,8 @@ public final class LoopBodyStore implements BodyStore {
     private final Consumer<Runnable> whenDurable;
     private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
     private final SequencedSet<ChunkWriter> waiting = new LinkedHashSet<>();
+    /** The writers whose connections have reached their share of the disk. */
+    private final SequencedSet<ChunkWriter> limited = new LinkedHashSet<>();
     /** The bytes that each virtual host has written in this round. */
     private final Map<String, Long> roundBytes = new HashMap<>();
     private final ConversionScheduler conversions;
@@ -95,15 +100,15 @@ public final class LoopBodyStore implements BodyStore {
 
     @Override
     public BodyWriter openWriter(BodyWriter.Listener listener) {
-        return openWriter(listener, null);
+        return openWriter(listener, null, null);
     }
 
     /** Returns this store for one connection, whose input includes what its writers buffer. */
-    public BodyStore forConnection(InputBudget.Account input) {
+    public BodyStore forConnection(InputBudget.Account input, ConnectionDiskState disk) {
         return new BodyStore() {
             @Override
             public BodyWriter openWriter(BodyWriter.Listener listener) {
-                return LoopBodyStore.this.openWriter(listener, input);
+                return LoopBodyStore.this.openWriter(listener, input, disk);
             }
 
             @Override
@@ -125,7 +130,7 @@ public final class LoopBodyStore implements BodyStore {
 
     /** @param share the virtual host's share of the memory for conversions */
     public ConversionStore conversions(Share share) {
-        return conversions.forHost(share);
+        return conversions.forUser(share);
     }
 
     @Nullable
@@ -133,13 +138,14 @@ public final class LoopBodyStore implements BodyStore {
         if (journal.state().kind() != JournalState.Kind.OPEN) {
             return null;
         }
-        ChunkWriter writer = openWriter(listener, null);
+        ChunkWriter writer = openWriter(listener, null, null);
         writer.temporary = true;
         return writer;
     }
 
-    private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
-        ChunkWriter writer = new ChunkWriter(this, listener, journal, input);
+    private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input,
+            @Nullable ConnectionDiskState disk) {
+        ChunkWriter writer = new ChunkWriter(this, listener, journal, input, disk);
         writers.add(writer);
         counters.increment(Counter.PARTIAL_BODIES);
         memory.budget().partialBodies().add(1);
@@ -148,24 +154,17 @@ public final class LoopBodyStore implements BodyStore {
 
     void onEnded(ChunkWriter writer) {
         writers.remove(writer);
+        limited.remove(writer);
         waiting.remove(writer);
         counters.decrement(Counter.PARTIAL_BODIES);
         memory.budget().partialBodies().add(-1);
-        onPartialBytes(-writer.length());
+        onPartialBytes(writer, -writer.length());
     }
 
-    /** Returns the size of each connection's partial bodies in the journal. */
-    public Map<InputBudget.Account, Long> uploadedBytes() {
-        Map<InputBudget.Account, Long> bytes = new HashMap<>();
-        for (ChunkWriter writer : writers) {
-            if (writer.input != null) {
-                bytes.merge(writer.input, (long) writer.length(), Long::sum);
-            }
+    void onPartialBytes(ChunkWriter writer, int deltaBytes) {
+        if (writer.disk != null) {
+            writer.disk.addUploadedBytes(deltaBytes);
         }
-        return bytes;
-    }
-
-    void onPartialBytes(int deltaBytes) {
         counters.add(Counter.PARTIAL_BODY_BYTES, deltaBytes);
         memory.budget().partialBodyBytes().add(deltaBytes);
     }
@@ -179,16 +178,36 @@ public final class LoopBodyStore implements BodyStore {
 
     void await(ChunkWriter writer) {
         reportIfFull(writer);
-        waiting.add(writer);
-        scheduleResume();
+        if (writer.isLimited()) {
+            waiting.remove(writer);
+            limited.add(writer);
+        } else {
+            waiting.add(writer);
+            scheduleResume();
+        }
+    }
+
+    /** Stops, resumes or fails the writers whose connections have reached or left their share of the disk. */
+    public void onDiskSharesChanged() {
+        for (ChunkWriter writer : writers.stream().sorted(Comparator.comparingInt(ChunkWriter::length).reversed())
+                .toList()) {
+            if (writer.disk != null && writer.disk.mustDiscardUpload()
+                    && journal.state().kind() == JournalState.Kind.OPEN) {
+                writer.fail(new BrokerError.Unavailable(
+                        "cannot store the message body: " + ResourceAlarmMonitor.DISK_SHARE_REASON));
+            } else if (!writer.isLimited() && limited.remove(writer)) {
+                await(writer);
+            }
+        }
     }
 
     private void reportIfFull(ChunkWriter writer) {
         JournalState state = journal.state();
-        if (state.kind() != JournalState.Kind.OPEN) {
+        boolean open = state.kind() == JournalState.Kind.OPEN;
+        if (!open || writer.isLimited()) {
             loop.execute(() -> {
                 if (!writer.hasEnded()) {
-                    writer.listener.onJournalFull(state.reason());
+                    writer.listener.onJournalFull(open ? ResourceAlarmMonitor.DISK_SHARE_REASON : state.reason());
                 }
             });
         }
@@ -212,7 +231,9 @@ public final class LoopBodyStore implements BodyStore {
         for (ChunkWriter writer : List.copyOf(waiting)) {
             boolean hasTurn = served.add(writer.virtualHost())
                     || (resumed < WRITERS_PER_ROUND && !journal.isBacklogged());
-            if (hasTurn && waiting.contains(writer)) {
+            if (writer.isLimited() && waiting.contains(writer)) {
+                await(writer);
+            } else if (hasTurn && waiting.contains(writer)) {
                 if (!writer.writeBuffered()) {
                     return;
                 }

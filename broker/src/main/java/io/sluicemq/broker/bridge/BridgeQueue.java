@@ -95,7 +95,8 @@ final class BridgeQueue {
                 ? Map.of(BridgeQueueSpec.ARGUMENT, spec().link())
                 : Map.of(BridgeQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
         QueueSpec queue =
-                new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments, QueueRole.LINK);
+                new QueueSpec(name, !spec().isForReplies(), spec().endsWithConnection(), false, arguments,
+                        QueueRole.LINK);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
             host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,
@@ -198,7 +199,7 @@ final class BridgeQueue {
         connected = false;
         interests = interests.stream().filter(BridgeInterest::durable).toList();
         QueueProxy queue = queue();
-        if (queue != null && !spec().isForReplies() && (spec().always() || !interests.isEmpty())) {
+        if (queue != null && !spec().endsWithConnection() && (spec().always() || !interests.isEmpty())) {
             requestSync();
             return false;
         }
@@ -215,7 +216,9 @@ final class BridgeQueue {
         host.table().bindingsToQueue(name).forEach(this::unbind);
         proxy.run(loop, () -> {
             Queue queue = proxy.queue();
-            if (queue.gauges().ready() + queue.gauges().delayed() + queue.gauges().unsettled() == 0) {
+            // Only replies are not durable, and their requesters are gone.
+            if (!queue.spec().durable()
+                    || queue.gauges().ready() + queue.gauges().delayed() + queue.gauges().unsettled() == 0) {
                 queue.remove();
             }
         });

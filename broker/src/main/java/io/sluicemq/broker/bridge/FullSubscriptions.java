@@ -5,7 +5,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.TopicPatternSet;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -18,7 +20,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Keeps a topic link flowing while some subscriptions are full. The messages in transit overdraw them, and the sender
+ * Keeps a topic link flowing while some subscriptions are full or at a rate limit. The messages in transit overdraw them, and the sender
  * holds back further messages of their topics.
  */
 @LoopOwned
@@ -36,6 +38,14 @@ final class FullSubscriptions {
     /** The bindings of a full account, and their patterns plus the topics that have reached it in another way. */
     private record Hold(List<Binding> bindings, TopicPatternSet topics) {}
 
+    /** The topics that are held back until a rate limit has made up for the messages that exceeded it. */
+    private static final class RateHold {
+        final TopicPatternSet topics = new TopicPatternSet();
+        long excessMessages;
+        Runnable cancel = () -> {};
+    }
+
+    private final Map<PublishRateLimit, RateHold> rateHolds = new LinkedHashMap<>(0);
     private final BridgeSession session;
     private final VirtualHost host;
     private final BridgeQueueSpec spec;
@@ -76,9 +86,13 @@ final class FullSubscriptions {
 
     /** Otherwise the account's policy applies to the link, so that no sender can make the excess grow. */
     boolean mayOverdraw(CapacityAccount full, Message message) {
+        return mayOverdraw(full, message.sizeBytes(), maxExcessMessages);
+    }
+
+    static boolean mayOverdraw(CapacityAccount full, int sizeBytes, long maxExcessMessages) {
         return full.kind() != CapacityAccount.Kind.VIRTUAL_HOST
                 && !(full.parent() instanceof CapacityAccount parent && parent.isExceeded())
-                && full.canEverFit(message.sizeBytes(), 1)
+                && full.canEverFit(sizeBytes, 1)
                 && !full.isExceededBy(MAX_EXCESS_BYTES, maxExcessMessages);
     }
 
@@ -92,6 +106,24 @@ final class FullSubscriptions {
             hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
             onChanged.run();
         }
+    }
+
+    /** Returns false for a sender that does not hold back the topic, which then waits like any producer. */
+    boolean tryExceed(PublishRateLimit limit, Message message) {
+        RateHold hold = rateHolds.computeIfAbsent(limit, _ -> new RateHold());
+        RateLimiter.Turn end = limit.limiter().reserve(session.loop(), 0, 0);
+        hold.cancel.run();
+        hold.cancel = end::stopWaiting;
+        end.await(() -> {
+            rateHolds.remove(limit);
+            onChanged.run();
+        });
+        String topic = BridgeQueueSpec.topicName(message.exchange(), message.routingKey());
+        if (hold.topics.match(topic) == null) {
+            hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
+            onChanged.run();
+        }
+        return ++hold.excessMessages <= maxExcessMessages;
     }
 
     private void hold(CapacityAccount account) {
@@ -134,20 +166,28 @@ final class FullSubscriptions {
     }
 
     List<String> heldTopics() {
-        return holds.values().stream().flatMap(hold -> hold.topics.patterns().stream()).distinct().toList();
+        return Stream
+                .concat(holds.values().stream().map(Hold::topics), rateHolds.values().stream().map(hold -> hold.topics))
+                .flatMap(topics -> topics.patterns().stream()).distinct().toList();
     }
 
     String describe() {
-        return holds.entrySet().stream()
+        Stream<String> byCapacity = holds.entrySet().stream()
                 .filter(each -> !each.getValue().topics.patterns().isEmpty())
                 .limit(MAX_DESCRIBED)
-                .map(each -> "topics " + each.getValue().topics.patterns().stream().limit(MAX_DESCRIBED).toList()
-                        + " are blocked by " + OverdrawnAccounts.describe(each.getKey()))
-                .collect(Collectors.joining("; "));
+                .map(each -> describe(each.getValue().topics, OverdrawnAccounts.describe(each.getKey())));
+        Stream<String> byRate = rateHolds.entrySet().stream().limit(MAX_DESCRIBED)
+                .map(each -> describe(each.getValue().topics, each.getKey().describe()));
+        return Stream.concat(byCapacity, byRate).collect(Collectors.joining("; "));
+    }
+
+    private static String describe(TopicPatternSet topics, String cause) {
+        return "topics " + topics.patterns().stream().limit(MAX_DESCRIBED).toList() + " are blocked by " + cause;
     }
 
     void close() {
         accounts.close();
+        rateHolds.values().forEach(hold -> hold.cancel.run());
         session.loop().send(host.home().loop, rescan::stop);
     }
 }

@@ -136,7 +136,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
     public void receivePublished(
             @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
         if (spec.isForReplies()) {
-            callback.onSuccess(new ReplyReceiver(session));
+            callback.onSuccess(new ReplyReceiver(session, spec.link()));
         } else {
             open(stream, new StreamReceiver(this, stream, null, spec, onReplaced), callback);
         }

@@ -8,6 +8,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
@@ -18,6 +19,7 @@ import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -208,7 +210,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         boolean needsPromise =
                 next.refusal == null && queue != null && requireNonNull(next.route).size() > 0
                         && next.target().queue().needsPromise();
-        if (next.refusal == null && !needsPromise && admitting == null && waiting.isEmpty()) {
+        if (next.refusal == null && !needsPromise && !next.awaitsRoute && admitting == null && waiting.isEmpty()) {
             next.submit(true);
             return;
         }
@@ -236,7 +238,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     }
 
     private void submitWaiting() {
-        while (admitting == null && !waiting.isEmpty() && !waiting.peek().awaitsPromise) {
+        while (admitting == null && !waiting.isEmpty() && !waiting.peek().awaitsPromise
+                && !waiting.peek().awaitsRoute) {
             InboundMessage next = waiting.poll();
             next.submit(false);
             next.message.releaseBody();
@@ -311,6 +314,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         private @Nullable RoutingResult route;
         private @Nullable BrokerError refusal;
         private boolean awaitsPromise;
+        private boolean awaitsRoute;
         private boolean promised;
         private boolean stored;
         private boolean enqueued;
@@ -350,6 +354,21 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                         ? session.producers().route(message)
                         : session.producers().routeAll(copiesFor(otherTopics, topics));
             }
+            if (result instanceof PendingPublishResult pending) {
+                awaitsRoute = true;
+                pending.whenKnown(known -> {
+                    awaitsRoute = false;
+                    refusal = known instanceof RoutingResult
+                            ? onRouted(known)
+                            : new BrokerError.Unavailable("the link was closed");
+                    submitWaiting();
+                });
+                return null;
+            }
+            return onRouted(result);
+        }
+
+        private @Nullable BrokerError onRouted(PublishResult result) {
             if (result instanceof RoutingResult || result == PublishRefusal.NO_EXCHANGE) {
                 // Another product sends this node's own messages back to it.
                 boolean echo = message.path().contains(host.nodeId());
@@ -480,6 +499,11 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             // Credit that reserves nothing is also granted to the next link, which could add to the excess.
             return overdraws && account.canEverFit(message.sizeBytes(), 1)
                     && (CreditReservation.reservesIn(target().queue().account()) || !hasMaxExcess(account));
+        }
+
+        @Override
+        public boolean tryExceed(PublishRateLimit limit) {
+            return full != null && full.tryExceed(limit, message);
         }
 
         @Override

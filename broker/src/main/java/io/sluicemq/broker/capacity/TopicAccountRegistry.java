@@ -1,5 +1,6 @@
 package io.sluicemq.broker.capacity;
 
+import io.sluicemq.base.Bound;
 import io.sluicemq.base.BoundedRegistry;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -63,6 +64,9 @@ public final class TopicAccountRegistry {
                 return null;
             }
             account = accounts.tryRegister(topic);
+            if (account == null) {
+                Bound.TOPIC_ACCOUNTS.reached("topic '" + topic + "'", 1);
+            }
             if (account == null && limits.isRing()) {
                 return null; // in a shared ring, topics would evict each other's messages
             } else if (account == null) {

@@ -8,6 +8,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
@@ -21,6 +22,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
@@ -66,6 +68,10 @@ public final class CheckpointCoordinator {
     private static final int GROWTH_FACTOR = 4;
     /** Unless the disk is full, reclaiming space waits this long for a regular checkpoint. */
     private static final long RECLAIM_DELAY_NANOS = TimeUnit.SECONDS.toNanos(5);
+    /** Recovery loads the index blocks that have changed since the checkpoint, so their entries must fit into memory. */
+    private static final int MEMORY_BYTES_PER_CHANGED_ENTRY = 256;
+    private static final int MIN_CHANGED_ENTRIES = 1 << 16;
+    private static final int MAX_CHANGED_ENTRIES = 1 << 21;
     private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final LogRateLimiter failures = new LogRateLimiter(RETRY_DELAY_NANOS);
@@ -82,7 +88,8 @@ public final class CheckpointCoordinator {
     private long interval;
     private long last;
     private long nextReclaimNanos;
-    private boolean reclaimScheduled;
+    private final OneShotTimer reclaimTimer;
+    private boolean reclaimsPromptly;
     private boolean idleCheckScheduled;
     private @Nullable Checkpoint current;
     private long written;
@@ -101,6 +108,7 @@ public final class CheckpointCoordinator {
         this.journal = journal;
         this.compaction = compaction;
         this.home = contexts[0].loop;
+        this.reclaimTimer = new OneShotTimer(home);
         this.minInterval = Math.max(MIN_INTERVAL_BYTES, journal.options().segmentBytes() / CHECKPOINTS_PER_SEGMENT);
         this.interval = minInterval;
     }
@@ -110,6 +118,18 @@ public final class CheckpointCoordinator {
         last = journal.recovery().checkpoint();
         nextReclaimNanos = home.nanoTime();
         scheduleNext();
+        watchIndexChanges();
+    }
+
+    /** Draining and a large fan-out barely grow the journal, but add to the memory that recovery needs. */
+    private void watchIndexChanges() {
+        long fitting = contexts[0].memory.budget().budgetBytes() / MEMORY_BYTES_PER_CHANGED_ENTRY / contexts.length;
+        // The large checkpoints of many queues must not be written continuously.
+        long entries = Math.clamp(Math.max(fitting, lastBytes / Long.BYTES), MIN_CHANGED_ENTRIES, MAX_CHANGED_ENTRIES);
+        for (LoopContext context : contexts) {
+            home.send(context.loop, () -> context.journal().watchIndexChanges(entries,
+                    () -> home.execute(() -> checkpointNow(() -> {}))));
+        }
     }
 
     private void scheduleNext() {
@@ -153,15 +173,16 @@ public final class CheckpointCoordinator {
         });
     }
 
-    /** Schedules an attempt to reclaim space: promptly on a full disk, otherwise after a delay. */
+    /** Schedules an attempt to reclaim space: promptly if it is short, otherwise after a delay. */
     public void segmentEmptied() {
         home.assertCurrent();
-        if (reclaimScheduled) {
-            return;
+        boolean prompt = journal.isShortOfSpace() && !lastFailed;
+        if (prompt && !reclaimsPromptly) {
+            reclaimTimer.cancel();
         }
-        reclaimScheduled = true;
-        long wait = isFull() && !lastFailed ? DISK_FULL_DELAY_NANOS : nextReclaimNanos - home.nanoTime();
-        home.schedule(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
+        reclaimsPromptly = prompt;
+        long wait = prompt ? DISK_FULL_DELAY_NANOS : nextReclaimNanos - home.nanoTime();
+        reclaimTimer.start(Math.max(DISK_FULL_DELAY_NANOS, wait), this::reclaimSpace);
     }
 
     private boolean isFull() {
@@ -169,7 +190,6 @@ public final class CheckpointCoordinator {
     }
 
     private void reclaimSpace() {
-        reclaimScheduled = false;
         if (current != null || journal.state().isFinal()) {
             return; // rechecked when the current checkpoint commits
         }
@@ -212,6 +232,7 @@ public final class CheckpointCoordinator {
 
     private void begin() {
         written = 0;
+        watchIndexChanges();
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
@@ -336,6 +357,12 @@ public final class CheckpointCoordinator {
     }
 
     private void commit() {
+        long[] kept = journal.keptSegments();
+        if (kept.length > 0) {
+            ByteBuffer chunk = chunk(1 + Long.BYTES * kept.length).put(CheckpointChunkType.KEPT_SEGMENTS);
+            Arrays.stream(kept).forEach(chunk::putLong);
+            append(chunk.flip());
+        }
         requireNonNull(current).commit(home, this::onCommitted);
     }
 

@@ -6,6 +6,8 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.CompactionListener;
@@ -13,11 +15,15 @@ import io.sluicemq.store.CompactionRecordBatch;
 import io.sluicemq.store.RecordRelocations;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.agrona.collections.Long2LongHashMap;
 import org.agrona.collections.LongHashSet;
 
@@ -71,13 +77,19 @@ public final class CompactionHandler implements CompactionListener {
             }
             if (candidate.type() != JournalRecordType.MESSAGE
                     && candidate.type() != JournalRecordType.BODY
-                    && candidate.type() != JournalRecordType.PAGED) {
+                    && candidate.type() != JournalRecordType.PAGED
+                    && candidate.type() != JournalRecordType.INDEX_BLOCK) {
                 continue;
             }
             indexes.put(candidate.position(), i);
             lowest = Math.min(lowest, candidate.position());
             highest = Math.max(highest, candidate.position());
             ByteBuffer payload = candidate.payload();
+            if (candidate.type() == JournalRecordType.INDEX_BLOCK) {
+                byQueue.computeIfAbsent(BlockContents.queueId(payload), id -> new LongHashSet())
+                        .add(candidate.position());
+                continue;
+            }
             for (int q = 0; q < MessageRecord.queueCount(payload); q++) {
                 byQueue.computeIfAbsent(MessageRecord.queueId(payload, q), id -> new LongHashSet())
                         .add(candidate.position());
@@ -87,17 +99,45 @@ public final class CompactionHandler implements CompactionListener {
         pendingLoops = contexts.length;
         long from = lowest;
         long to = highest;
+        LongConsumer keep = position -> candidates.keep((int) indexes.get(position));
+        // A record moves for all of its queues or for none, so it stays if one of them cannot read its index.
+        List<LongHashSet> unmovable = new ArrayList<>();
+        Runnable complete = () -> {
+            unmovable.forEach(
+                    positions -> positions.forEachLong(position -> candidates.skip((int) indexes.get(position))));
+            candidates.complete();
+        };
         for (LoopContext context : contexts) {
             home.send(context.loop, () -> {
+                ArrayDeque<Consumer<Runnable>> searches = new ArrayDeque<>();
                 byQueue.forEach((id, positions) -> {
                     Queue queue = context.queuesById.get(id);
-                    if (queue != null) {
-                        queue.persistence().findPositions(from, to, positions::contains,
-                                position -> candidates.keep((int) indexes.get(position)));
+                    if (queue == null) {
+                        return;
+                    }
+                    queue.persistence().findPositions(from, to, positions::contains, keep);
+                    for (StoredIndex stored : queue.persistence().storedIndexes()) {
+                        searches.add(next -> stored.findPositions(from, to, positions::contains, keep, succeeded -> {
+                            if (!succeeded) {
+                                context.loop.send(home, () -> unmovable.add(positions));
+                            }
+                            // Entries may have been loaded before the search began.
+                            queue.persistence().findPositions(from, to, positions::contains, keep);
+                            next.run();
+                        }));
                     }
                 });
-                context.loop.send(home, () -> onLoopDone(candidates::complete));
+                runInTurn(context.loop, searches, complete);
             });
+        }
+    }
+
+    /** Runs a loop's asynchronous steps one after the other, so that it reads one index block at a time. */
+    private void runInTurn(Loop loop, ArrayDeque<Consumer<Runnable>> steps, Runnable afterAllLoops) {
+        if (steps.isEmpty()) {
+            loop.send(home, () -> onLoopDone(afterAllLoops));
+        } else {
+            steps.remove().accept(() -> loop.execute(() -> runInTurn(loop, steps, afterAllLoops)));
         }
     }
 
@@ -152,13 +192,15 @@ public final class CompactionHandler implements CompactionListener {
         long to = highest;
         for (LoopContext context : contexts) {
             home.send(context.loop, () -> {
+                ArrayDeque<Consumer<Runnable>> stored = new ArrayDeque<>();
                 for (Long id : ids) {
                     Queue queue = context.queuesById.get(id);
                     if (queue != null) {
                         queue.persistence().move(from, to, newPositions::get, context.journal()::moved);
+                        queue.persistence().storedIndexes().forEach(each -> stored.add(each::completeMove));
                     }
                 }
-                context.loop.send(home, () -> onLoopDone(moves::markApplied));
+                runInTurn(context.loop, stored, moves::markApplied);
             });
         }
     }

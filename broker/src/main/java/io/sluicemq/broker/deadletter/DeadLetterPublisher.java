@@ -200,6 +200,7 @@ public final class DeadLetterPublisher {
     void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
             @Nullable List<QueueProxy> promised) {
         for (QueueProxy target : targets) {
+            context.disk.onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
             context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
         }
         admission.submit(
@@ -327,7 +328,9 @@ public final class DeadLetterPublisher {
             if (route.persistsAll()) {
                 message().makeDurable();
             }
-            if (!pendingWrites.isEmpty() || !enqueue(route)) {
+            boolean follows = !pendingWrites.isEmpty()
+                    && (route.isJournaled(message().durable()) || blockedBytes.containsKey(source.queue()));
+            if (follows || !enqueue(route)) {
                 pendingWrites.add(new PendingJournalWrite(this, route));
                 countBlockedBytes();
                 context.memory.charge(message().memoryBytes());

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
@@ -16,6 +17,7 @@ import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.matching.SlicedEvaluation;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
@@ -129,7 +131,8 @@ final class DeadLetterRouter {
                         routingKey == null ? message.routingKey() : routingKey,
                         routingKey == null ? message.extraKeys() : List.of(),
                         DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
-        if (!route(queue, table, deadLetter)) {
+        MessageProperties properties = new MessageProperties(deadLetter);
+        if (!route(queue, table, properties)) {
             hold(source, table, "routing exceeds the matching work limit");
             return;
         }
@@ -139,8 +142,22 @@ final class DeadLetterRouter {
             return;
         }
         boolean atLeastOnce = options.deadLettersAtLeastOnce(reason) || refused;
-        List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
-        if (targets.isEmpty() && atLeastOnce && !deferred) {
+        RoutingResult route = RoutingResult.of(routes);
+        routes.clear();
+        Runnable submit = () -> submit(source, table, deadLetter, route.forMessage(properties, null), atLeastOnce);
+        long cost = route.filterCost(properties);
+        if (cost > SlicedEvaluation.MAX_IMMEDIATE_COST) {
+            heldOf(queue, table).evaluate(source, new SlicedEvaluation(properties, route.selectors()), submit);
+        } else {
+            chargeWork(queue, cost);
+            submit.run();
+        }
+    }
+
+    private void submit(SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, RoutingResult route,
+            boolean atLeastOnce) {
+        List<QueueProxy> targets = usableTargets(route, deadLetter, source.reason(), atLeastOnce);
+        if (targets.isEmpty() && atLeastOnce && source.queue().role() != QueueRole.DEFERRAL) {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
                     + deadLetter.routingKey() + "'");
         } else if (targets.isEmpty()) {
@@ -171,12 +188,12 @@ final class DeadLetterRouter {
     }
 
     /** Fills {@link #routes}; returns false if the message exceeds the matching work limit. */
-    private boolean route(Queue source, RoutingTable<QueueProxy> table, Message message) {
-        Exchange<QueueProxy> exchange = table.exchange(message.exchange());
+    private boolean route(Queue source, RoutingTable<QueueProxy> table, MessageProperties properties) {
+        Exchange<QueueProxy> exchange = table.exchange(properties.message().exchange());
         routes.clear();
         try {
             if (exchange != null) {
-                router.route(table, host.rules(), exchange, message);
+                router.route(table, host.rules(), exchange, properties, true);
                 chargeWork(source, routes.work() + routes.size() * WorkScheduler.ENQUEUE_COST);
             }
             return true;
@@ -200,9 +217,10 @@ final class DeadLetterRouter {
         }
     }
 
-    private List<QueueProxy> takeTargets(Message deadLetter, DeadLetterEvent.Reason reason, boolean atLeastOnce) {
+    private List<QueueProxy> usableTargets(
+            RoutingResult route, Message deadLetter, DeadLetterEvent.Reason reason, boolean atLeastOnce) {
         List<QueueProxy> targets = new ArrayList<>();
-        for (QueueProxy each : RoutingResult.of(routes).forMessage(deadLetter, null).targets()) {
+        for (QueueProxy each : route.targets()) {
             Queue target = each.queue();
             if (target.role() == QueueRole.DEFERRAL || atLeastOnce && target.isRemoved()) {
                 continue;
@@ -214,7 +232,6 @@ final class DeadLetterRouter {
                 context.counters.increment(Counter.DROPPED_IN_CYCLES);
             }
         }
-        routes.clear();
         return targets;
     }
 

@@ -6,6 +6,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.matching.SlicedEvaluation;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -35,6 +36,7 @@ final class HeldDeadLetters {
 
     private long bytes;
     private boolean promising;
+    private boolean evaluating;
     private boolean targetFull;
     private boolean draining;
     private boolean closed;
@@ -101,7 +103,7 @@ final class HeldDeadLetters {
         draining = true;
         int before = size();
         try {
-            while (!promising && !router.isYielding(queue) && hasNext()) {
+            while (!promising && !evaluating && !router.isYielding(queue) && hasNext()) {
                 router.publish(charge(waiting.removeFirst(), -1));
             }
         } finally {
@@ -124,6 +126,19 @@ final class HeldDeadLetters {
             undeliverable.clear();
         }
         return !targetFull && !waiting.isEmpty();
+    }
+
+    /** Runs {@code submit} after the selectors of the targets have been evaluated. Later dead letters wait. */
+    void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
+        waiting.addFirst(charge(source, 1));
+        evaluating = true;
+        evaluation.start(context.matching, () -> {
+            charge(waiting.removeFirst(), -1);
+            submit.run();
+            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+            evaluating = false;
+            drain();
+        });
     }
 
     /** Runs {@code submit} if all targets promise capacity; otherwise publishes the source again when they may. */

@@ -7,9 +7,9 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.DuplicateIdCache;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.RecentIdCache;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -36,7 +36,7 @@ public final class DuplicateDetector {
     }
 
     /** Restricts the ID of a message that has just been routed to at least one queue to its address. */
-    public void scope(Message message, RoutingResult route) {
+    public void scope(Message message, RoutingResult route, String user) {
         // A queue that is deleted and declared again starts without IDs.
         QueueProxy first = route.targets()[0];
         boolean toQueue = message.exchange().isEmpty() && message.scope() == AddressScope.NONE
@@ -54,7 +54,11 @@ public final class DuplicateDetector {
             lastAddress = address;
             lastAddressHash = DuplicateId.of(address).high();
         }
-        message.duplicateId(requireNonNull(message.duplicateId()).within(virtualHostHash, lastAddressHash));
+        // The many topics of one wildcard subscription share a group, so they cannot evict the IDs of other queues.
+        int hash = (31 * user.hashCode() + route.targets()[route.size() - 1].queue().name().hashCode()) * 0x9E3779B9;
+        int group = (message.exchange().isEmpty() ? 0 : 0x80) | (hash >>> 25);
+        message.duplicateId(
+                requireNonNull(message.duplicateId()).within(virtualHostHash, lastAddressHash).inGroup(group));
     }
 
     /**
@@ -98,7 +102,7 @@ public final class DuplicateDetector {
     /** Holds the claim until the message is durable and enqueued. */
     public final class FirstPublish extends StreamCompletion {
         private final DuplicateId id;
-        private final RecentIdCache<DuplicateId> cache;
+        private final DuplicateIdCache cache;
         private final @Nullable Completion completion;
         private final boolean durable;
         /** Null once stored, so that waiting for the disk does not retain the content. */

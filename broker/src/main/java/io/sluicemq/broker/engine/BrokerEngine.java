@@ -1,7 +1,5 @@
 package io.sluicemq.broker.engine;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AddressView;
@@ -23,9 +21,12 @@ import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.SharedBudget;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
@@ -37,6 +38,8 @@ import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.disk.DiskShareMonitor;
+import io.sluicemq.broker.disk.JournalReserve;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -44,7 +47,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.notification.EventPublisher;
@@ -74,6 +76,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
@@ -98,6 +101,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final UUID secret;
     private final String brokerId;
     private final CheckpointCoordinator checkpoints;
+    private final DiskShareMonitor diskShares;
 
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store) {
         this(config, loops, store, _ -> {});
@@ -121,17 +125,23 @@ public final class BrokerEngine implements BridgeBroker {
         this.settings = new SnapshotRef<>(config);
         this.journal = store.journal();
         this.credits = new CreditRegistry[loops.size()];
+        JournalReserve reserve = new JournalReserve(journal);
         BlockingEpisodeRecorder recorder = new BlockingEpisodeRecorder(hosts, contexts, sessions);
         for (int i = 0; i < contexts.length; i++) {
             if (loops.get(i).index() != i) {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds,
+            contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds, reserve,
                     recorder, recorder, context -> attach(context, store, stateListener));
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
+        List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.time).toList();
+        resources().register(Resource.EVENT_LOOP_TIME, () -> LoopTimeScheduler.usageOf(times));
+        this.diskShares = new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.disk).toList());
+        memory.resources().register(Resource.DISK, diskShares::usage);
+        memory.resources().register(Resource.JOURNAL_RESERVE, reserve::usage);
         queueIds.add(1 + store.recovery().highestQueueId());
         Map<String, TopologyRecord.HostPlaced> initial = new LinkedHashMap<>();
         config.virtualHosts().forEach(name -> initial.put(name, unplaced(name)));
@@ -161,7 +171,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     private void register(VirtualHost host) {
         contexts[0].duplicateIds.addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
-                host.shares().of(Budget.DUPLICATE_IDS), host.shares().of(Budget.PRODUCER_SEQUENCES));
+                host.share(Resource.DUPLICATE_IDS), host.share(Resource.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
     }
@@ -235,7 +245,6 @@ public final class BrokerEngine implements BridgeBroker {
                 .thenCompose(_ -> onLoop(homeLoop(), () -> {
                     hosts.remove(name, host);
                     linkQueues.remove(host);
-                    host.shares().close();
                 }));
     }
 
@@ -317,6 +326,7 @@ public final class BrokerEngine implements BridgeBroker {
                 context.onJournalState(state);
                 if (context == contexts[0]) {
                     checkpoints.segmentEmptied(); // segments may have been emptied earlier
+                    context.reserve.update();
                     stateListener.accept(state);
                 }
             }
@@ -324,6 +334,18 @@ public final class BrokerEngine implements BridgeBroker {
             @Override
             public void onSegmentEmptied() {
                 context.loop.send(contexts[0].loop, checkpoints::segmentEmptied);
+            }
+
+            @Override
+            public void onSpaceChanged() {
+                if (context != contexts[0]) {
+                    return;
+                }
+                context.reserve.update();
+                diskShares.onSpaceChanged();
+                if (journal.isShortOfSpace()) {
+                    checkpoints.segmentEmptied();
+                }
             }
         });
     }
@@ -348,6 +370,7 @@ public final class BrokerEngine implements BridgeBroker {
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
         hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
         contexts[0].loop.execute(checkpoints::start);
+        contexts[0].loop.execute(diskShares::start);
         store.recovery().clear();
     }
 
@@ -385,8 +408,13 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
-    public SharedBudget topologyMemory() {
-        return contexts[0].memory.budget().of(Budget.TOPOLOGY);
+    public ResourceLedger topologyMemory() {
+        return contexts[0].memory.budget().of(Resource.TOPOLOGY_MEMORY);
+    }
+
+    /** The resources that belong to this engine. */
+    public ResourceRegistry resources() {
+        return contexts[0].memory.budget().resources();
     }
 
     @Override
@@ -430,13 +458,13 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
-    public SharedBudget connectionMemory() {
-        return contexts[0].memory.budget().of(Budget.CONNECTIONS);
+    public ResourceLedger connectionMemory() {
+        return contexts[0].memory.budget().of(Resource.CONNECTION_MEMORY);
     }
 
     /** The journal space of blocked publishes. */
-    public SharedBudget blockedPublishDisk() {
-        return contexts[0].memory.budget().of(Budget.BLOCKED_PUBLISHES);
+    public ResourceLedger blockedPublishDisk() {
+        return contexts[0].memory.budget().of(Resource.BLOCKED_PUBLISH_DISK);
     }
 
     @Override
@@ -522,7 +550,7 @@ public final class BrokerEngine implements BridgeBroker {
         hosts.forEach((name, host) -> {
             if (host.account() != null) {
                 AddressLimits next = limits.getOrDefault(name, AddressLimits.UNLIMITED);
-                host.home().loop.execute(() -> requireNonNull(host.account()).limits(next));
+                host.home().loop.execute(() -> host.sizeLimits(next));
             } else if (limits.containsKey(name)) {
                 needRestart.add(name);
             }
@@ -544,6 +572,7 @@ public final class BrokerEngine implements BridgeBroker {
         host.usage().connections().limit(next.maxConnections());
         host.usage().queues().limit(next.maxQueues());
         host.usage().messageBytes().set(next.maxMessageBytes());
+        host.usage().publishRate().setRate(next.publishRate());
     }
 
     /**

@@ -6,8 +6,10 @@ import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /**
  * Tracks one loop's publishes that are waiting, in order, until the journal has capacity. Owned by that loop.
@@ -15,13 +17,14 @@ import java.util.Map;
 @LoopOwned
 public final class JournalBackpressure {
 
-    private record WaitingWrite(Runnable write, List<Queue> targets) {}
+    /** @param journaled false if it needs no record, and waits only to keep the order of its queues */
+    private record WaitingWrite(Runnable write, List<Queue> targets, Object session, boolean journaled) {}
 
     private final ResourceAlarmMonitor alarms;
     private final ArrayDeque<WaitingWrite> waiting = new ArrayDeque<>();
 
-    /** The number of waiting writes for each queue. */
-    private final Map<Queue, Integer> waitingFor = new HashMap<>();
+    /** The number of waiting writes for each queue, by session. */
+    private final Map<Queue, Map<Object, Integer>> waitingFor = new HashMap<>();
 
     private final List<Runnable> capacityListeners = new ArrayList<>();
     private final List<Runnable> afterWaitingWrites = new ArrayList<>();
@@ -44,20 +47,48 @@ public final class JournalBackpressure {
         return !waiting.isEmpty();
     }
 
-    boolean hasWaitingWriteFor(Queue queue) {
-        return waitingFor.containsKey(queue);
+    /** A full disk may stay full, so only the session's own writes count during a disk alarm. */
+    boolean hasWaitingWriteFor(Queue queue, Object session) {
+        Map<Object, Integer> sessions = waitingFor.get(queue);
+        return sessions != null && (!alarms.hasDiskAlarm() || sessions.containsKey(session));
     }
 
     /** Whether the disk is merely slow. If it is full or has failed, the alarm blocks producers instead. */
-    boolean isBehind() {
+    public boolean isBehind() {
         return hasWaitingWrites() && !alarms.hasDiskAlarm();
     }
 
     /** Runs {@code write} when the journal may have capacity; it must call {@link #stillFull} if there is none. */
-    public void awaitCapacity(Runnable write, List<Queue> targets) {
-        waiting.addLast(new WaitingWrite(write, targets));
+    public void awaitCapacity(Runnable write, List<Queue> targets, Object session, boolean journaled) {
+        waiting.addLast(new WaitingWrite(write, targets, session, journaled));
         for (Queue target : targets) {
-            waitingFor.merge(target, 1, Integer::sum);
+            waitingFor.computeIfAbsent(target, _ -> new HashMap<>(2)).merge(session, 1, Integer::sum);
+        }
+    }
+
+    /** During a disk alarm, runs the writes that need no record and follow no waiting write of their own session. */
+    void releaseUnjournaled() {
+        if (!alarms.hasDiskAlarm()) {
+            return;
+        }
+        Map<Object, Set<Queue>> blocked = new HashMap<>();
+        List<WaitingWrite> released = new ArrayList<>();
+        for (int count = waiting.size(); count > 0; count--) {
+            WaitingWrite next = waiting.remove();
+            Set<Queue> queues = blocked.computeIfAbsent(next.session, _ -> new HashSet<>());
+            if (next.journaled || next.targets.stream().anyMatch(queues::contains)) {
+                queues.addAll(next.targets);
+                waiting.add(next);
+            } else {
+                released.add(next);
+            }
+        }
+        for (WaitingWrite next : released) {
+            next.write.run();
+            onRemoved(next);
+        }
+        if (!released.isEmpty()) {
+            alarms.refreshSessions();
         }
     }
 
@@ -95,7 +126,10 @@ public final class JournalBackpressure {
 
     private void onRemoved(WaitingWrite write) {
         for (Queue target : write.targets) {
-            waitingFor.computeIfPresent(target, (queue, count) -> count == 1 ? null : count - 1);
+            waitingFor.computeIfPresent(target, (_, sessions) -> {
+                sessions.computeIfPresent(write.session, (_, count) -> count == 1 ? null : count - 1);
+                return sessions.isEmpty() ? null : sessions;
+            });
         }
     }
 

@@ -4,9 +4,12 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.body.LoopBodyStore;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
+import io.sluicemq.broker.disk.JournalReserve;
+import io.sluicemq.broker.disk.LoopDiskTracker;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
@@ -33,14 +36,17 @@ public final class LoopContext {
     public final LoopMetrics metrics;
     public final ResourceAlarmMonitor alarms;
     public final LoopMemoryTracker memory;
+    public final LoopDiskTracker disk;
     public final LoopBodyStore bodies;
     public final JournalBackpressure journalBackpressure;
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;
     public final WorkScheduler matching;
+    public final LoopTimeScheduler time;
     public final BlockedProducerGate.Listener gateListener;
     /** Shared by all loops. */
     public final DuplicateIdStore duplicateIds;
+    public final JournalReserve reserve;
 
     /** This loop's queues of all virtual hosts, oldest first. */
     public final Set<Queue> queues = new LinkedHashSet<>();
@@ -57,21 +63,25 @@ public final class LoopContext {
 
     /** @param journals attaches the loop to the journal; it must not use the context before the journal starts */
     public LoopContext(Loop loop, List<? extends Loop> loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
-            BlockedProducerGate.Listener gateListener,
+            JournalReserve reserve, BlockedProducerGate.Listener gateListener,
             ResourceAlarmMonitor.Observer alarmObserver, Function<LoopContext, BrokerJournal> journals) {
         this.gateListener = gateListener;
         this.duplicateIds = duplicateIds;
+        this.reserve = reserve;
         this.loop = loop;
         this.loops = loops;
         this.metrics = new LoopMetrics(loop, loops.size(), counters);
         this.alarms = new ResourceAlarmMonitor(loop, metrics.events, alarmObserver);
         this.memory = budget.addLoop(loop, queues, counters, alarms);
         this.journal = journals.apply(this);
+        this.disk = new LoopDiskTracker(loop, queues, journal, this::onDiskSharesChanged);
+        memory.onUsageChanged(disk::onUsageChanged);
         this.bodies = new LoopBodyStore(loop, counters, memory, journal, this::whenDurable);
         this.journalBackpressure = new JournalBackpressure(alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops.size(), journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
+        this.time = new LoopTimeScheduler(loop);
     }
 
     public BrokerJournal journal() {
@@ -129,12 +139,22 @@ public final class LoopContext {
         crossLoop.resumeIfCaughtUp();
     }
 
+    private void onDiskSharesChanged(boolean anyLimited) {
+        if (anyLimited && !alarms.hasAnyDiskAlarm() && loop.index() == 0) {
+            memory.budget().logDiskHolders();
+        }
+        alarms.diskShareAlarm(anyLimited);
+        bodies.onDiskSharesChanged();
+        journalBackpressure.notifyListeners(); // queues may page out again
+    }
+
     public void onJournalState(JournalState state) {
         alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason(), state.isFinal());
         if (state.kind() == JournalState.Kind.FULL && loop.index() == 0) {
             memory.budget().logDiskHolders();
         }
         bodies.onJournalState(state);
+        journalBackpressure.releaseUnjournaled();
         journalBackpressure.notifyListeners(); // an import must fail on a full disk, because it occupies the space
         if (state.isFinal()) {
             onJournalCapacity(); // capacity will never return, so let waiting operations fail

@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.SubscriptionInfo;
@@ -20,6 +21,7 @@ import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.DeclaredQueue;
+import io.sluicemq.broker.routing.SelectiveTarget;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +31,12 @@ import org.jspecify.annotations.Nullable;
  * @param declaredBy the user whose queue quota is charged, or null if unknown
  */
 public record QueueProxy(Queue queue, LoopContext home, @Nullable String declaredBy, Ownership ownership)
-        implements DeclaredQueue {
+        implements DeclaredQueue, SelectiveTarget {
+
+    @Override
+    public @Nullable MessageFilter selector() {
+        return queue.options().filter();
+    }
 
     @Override
     public QueueSpec spec() {
@@ -155,6 +162,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     private void register() {
         home.queues.add(queue);
+        home.disk.add(queue);
         home.queuesById.put(queue.id(), queue);
     }
 
@@ -183,7 +191,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** Like {@link #whenDurable}, after a purge or deletion, whose messages may be removed in slices. */
     public void whenDiscarded(Runnable task) {
-        home.afterSlicedTasks(() -> whenDurable(task));
+        queue.journal().afterDiscards(() -> home.afterSlicedTasks(() -> whenDurable(task)));
     }
 
     /** Runs {@code task} on the queue's loop. */

@@ -3,6 +3,7 @@ package io.sluicemq.broker.eventloop;
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.capacity.BodyCharge;
@@ -13,6 +14,7 @@ import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -86,17 +88,28 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */
-    public long filterCost(Message message) {
+    public long filterCost(MessageProperties properties) {
         long cost = 0;
-        long maxFilterCost = anycast == null ? MessageFilter.INLINE_COST : MessageFilter.MAX_COST / targets.length;
-        for (QueueProxy target : targets) {
-            MessageFilter filter = target.queue().options().filter();
-            cost += filter == null ? 0 : Math.min(filter.cost(message), maxFilterCost);
-            for (BindingFilter each : filters.getOrDefault(target, List.of())) {
-                cost += each.cost(message);
-            }
+        for (MessageFilter selector : selectors()) {
+            cost += selector.cost(properties);
         }
         return cost;
+    }
+
+    /** Returns the selectors that {@link #forMessage} may evaluate. */
+    public List<MessageFilter> selectors() {
+        List<MessageFilter> all = new ArrayList<>();
+        for (QueueProxy target : targets) {
+            if (target.selector() instanceof MessageFilter selector) {
+                all.add(selector);
+            }
+            for (BindingFilter each : filters.getOrDefault(target, List.of())) {
+                if (each.selector() instanceof MessageFilter selector) {
+                    all.add(selector);
+                }
+            }
+        }
+        return all;
     }
 
     /**
@@ -106,13 +119,19 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
      * @param publisher the producer's client ID; null for a dead letter
      */
     public RoutingResult forMessage(Message message, @Nullable String publisher) {
+        return forMessage(new MessageProperties(message), publisher);
+    }
+
+    /** Like {@link #forMessage(Message, String)}, with the values and results that are already known. */
+    public RoutingResult forMessage(MessageProperties properties, @Nullable String publisher) {
+        Message message = properties.message();
         message.arrivals(arrivals);
         int count = 0;
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {
             QueueProxy target = targets[i];
-            if (target.queue().options().accepts(message, publisher, targets.length)
-                    && BindingFilter.anyAccepts(filters.get(target), message, targets.length)
+            if (target.queue().options().accepts(properties, publisher)
+                    && BindingFilter.anyAccepts(filters.get(target), properties)
                     && !crossesWith(target, matching, count)) {
                 matching[count++] = target;
                 if (target.queue().options().filter() instanceof BridgeQueueFilter link) {
@@ -122,7 +141,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         }
         if (anycast != null) {
             for (Address<QueueProxy> address : anycast.addresses) {
-                QueueProxy chosen = address.nextAnycastQueue(queue -> accepts(queue, message));
+                QueueProxy chosen = address.nextAnycastQueue(queue -> properties.satisfy(queue.selector()));
                 if (chosen != null && !Arrays.asList(matching).contains(chosen)) {
                     matching[count++] = chosen;
                 }
@@ -170,16 +189,6 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return false;
     }
 
-    /**
-     * Evaluates an anycast queue's filter even if it is expensive. A queue that rejected the message later would lose
-     * it for the other queues.
-     */
-    private boolean accepts(QueueProxy queue, Message message) {
-        MessageFilter filter = queue.queue().options().filter();
-        return filter == null || filter.cost(message) > MessageFilter.MAX_COST / targets.length
-                || filter.matches(message);
-    }
-
     /** Returns the number of binding filters that this route retains. */
     public int filterCount() {
         return filters.isEmpty() ? 0 : filters.values().stream().mapToInt(List::size).sum();
@@ -224,6 +233,17 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return false;
     }
 
+    /** Whether a message would add to a target that has reached its share of the disk. */
+    public boolean exceedsDiskShare(boolean persistent) {
+        for (QueueProxy target : targets) {
+            Queue queue = target.queue();
+            if (queue.disk().blocks(queue.isJournaled() && (persistent || queue.retained() != null))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     public boolean isJournaled() {
         return journaledIds.length > 0;
     }
@@ -255,13 +275,13 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     }
 
     /** Whether a publish must follow waiting writes, for its turn at the journal or to preserve a queue's order. */
-    public boolean mustWaitForJournal(JournalBackpressure backpressure, boolean persistent) {
+    public boolean mustWaitForJournal(JournalBackpressure backpressure, Object session, boolean persistent) {
         if (backpressure.hasWaitingWrites()) {
             if (isJournaled(persistent)) {
                 return true;
             }
             for (QueueProxy target : targets) {
-                if (backpressure.hasWaitingWriteFor(target.queue())) {
+                if (backpressure.hasWaitingWriteFor(target.queue(), session)) {
                     return true;
                 }
             }

@@ -55,6 +55,9 @@ public final class BrokerJournal implements JournalListener {
 
         /** A segment has no live records left, or a full journal may be worth compacting. */
         void onSegmentEmptied();
+
+        /** See {@link JournalListener#onSpaceChanged}. */
+        default void onSpaceChanged() {}
     }
 
     private record PendingRead(long[] positions, int count, JournalReadCallback batch) {}
@@ -83,6 +86,7 @@ public final class BrokerJournal implements JournalListener {
     private final ArrayDeque<PendingRead> pendingReads = new ArrayDeque<>();
     private ReleaseBatch removed = new ReleaseBatch();
     private ReleaseBatch alreadyRemoved = new ReleaseBatch();
+    private ReleaseBatch ofDeletedQueues = new ReleaseBatch();
     private @Nullable ReleaseBatch spareRemoved;
     private final long[] pagedFor = new long[1];
     /** The bytes that queues have paged out since all of their records were last durable, and the last position. */
@@ -95,6 +99,12 @@ public final class BrokerJournal implements JournalListener {
     private long progressNanos;
     private long watchedEnd = Long.MAX_VALUE;
     private Runnable endReached = () -> {};
+    private long sampleAt = Long.MAX_VALUE;
+    private long pauseAt = Long.MAX_VALUE;
+    private Runnable sampleDue = () -> {};
+    private boolean awaitsSample;
+    private long indexChangesLeft = Long.MAX_VALUE;
+    private Runnable indexChanged = () -> {};
 
     public BrokerJournal(Journal journal, Loop loop, Listener listener) {
         this.journal = journal;
@@ -228,7 +238,7 @@ public final class BrokerJournal implements JournalListener {
             int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis,
             @Nullable StreamSequence sequence) {
         int queues = queueIds.length;
-        long position = client.claim(length);
+        long position = awaitsSample ? JournalClient.NO_CAPACITY : client.claim(length);
         if (position == JournalClient.NO_CAPACITY) {
             return NONE;
         }
@@ -268,6 +278,9 @@ public final class BrokerJournal implements JournalListener {
 
     /** See {@link ChunkIndex#append}. {@link Listener#onCapacity} follows a result of null. */
     public @Nullable ChunkSequence appendChunk(@Nullable ChunkSequence sequence, ByteBuffer first, ByteBuffer second) {
+        if (awaitsSample) {
+            return null;
+        }
         ChunkSequence appended = journal.chunks().append(client, JournalRecordType.CHUNK, sequence, first, second);
         if (appended != null) {
             checkEnd(appended.position(appended.count() - 1));
@@ -354,6 +367,60 @@ public final class BrokerJournal implements JournalListener {
         return known.encoded;
     }
 
+    // ---- index blocks
+
+    /**
+     * Appends and retains an index block. Call {@link #releasePaged} when it is no longer needed.
+     *
+     * @param reserved whether it may use the space that a full journal has in reserve
+     * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
+     */
+    public long appendIndexBlock(ByteBuffer record, boolean reserved) {
+        int length = record.remaining();
+        long position = reserved ? client.claimReserved(length) : client.claim(length);
+        if (position == JournalClient.NO_CAPACITY) {
+            return NONE;
+        }
+        client.payload().put(record);
+        endClaim(JournalRecordType.INDEX_BLOCK, true);
+        journal.retain(position, length, 1);
+        checkEnd(position);
+        return position;
+    }
+
+    /** See {@link Journal#keepForCheckpoints}. */
+    public void keepForCheckpoints(long position) {
+        journal.keepForCheckpoints(position);
+    }
+
+    /** Runs {@code task} once when this loop's queues have written or released index blocks with this many entries. */
+    public void watchIndexChanges(long entries, Runnable task) {
+        indexChangesLeft = entries;
+        indexChanged = task;
+    }
+
+    /** Counts the entries of a written or released block, which recovery may have to hold in memory. */
+    public void onIndexChanged(long entries) {
+        indexChangesLeft -= entries;
+        if (indexChangesLeft <= 0) {
+            requestCheckpoint();
+        }
+    }
+
+    public void requestCheckpoint() {
+        indexChangesLeft = Long.MAX_VALUE;
+        indexChanged.run();
+    }
+
+    public int segmentBytes() {
+        return journal.options().segmentBytes();
+    }
+
+    /** Returns false if the position's segment has been deleted. */
+    public boolean contains(long position) {
+        return journal.contains(position);
+    }
+
     // ---- durability
 
     /** Fulfils an existing obligation of {@code completion} when the record at {@code position} is durable. */
@@ -425,8 +492,11 @@ public final class BrokerJournal implements JournalListener {
 
     /** Records a message's total number of failed deliveries. */
     public void failed(long queueId, long position, int count) {
-        updates.failed(queueId, position, count);
-        scheduleFlush();
+        // The next checkpoint contains the count, and a consumer can fail the same message without end.
+        if (!isReserveLow() || DeadLetterMark.decode(count) != null) {
+            updates.failed(queueId, position, count);
+            scheduleFlush();
+        }
     }
 
     /** Like {@code removed}, for a removal already recorded by a commit or a queue deletion. */
@@ -438,6 +508,12 @@ public final class BrokerJournal implements JournalListener {
         if (completion != null) {
             alreadyRemoved.completions.add(completion);
         }
+    }
+
+    /** Releases a record of a queue for which {@link #tryAppendDeletion} has succeeded, once that is durable. */
+    public void releaseDeleted(long position, int share) {
+        ofDeletedQueues.add(position, share);
+        scheduleFlush();
     }
 
     /** Runs {@code task} once before the buffered queue updates are written. */
@@ -464,6 +540,11 @@ public final class BrokerJournal implements JournalListener {
             List<Runnable> due = beforeFlush;
             beforeFlush = new ArrayList<>();
             due.forEach(Runnable::run);
+        }
+        if (!ofDeletedQueues.isEmpty()) {
+            ReleaseBatch done = ofDeletedQueues;
+            ofDeletedQueues = new ReleaseBatch();
+            awaitPosition(journal.end() - 1, done);
         }
         if (!pending.isEmpty()) {
             return false;
@@ -608,8 +689,23 @@ public final class BrokerJournal implements JournalListener {
         return pending.isEmpty() && write(new EncodedRecord(JournalRecordType.TOPOLOGY, record.encode()));
     }
 
+    /**
+     * Appends the deletion of a queue with messages to a full journal, even if the reserve is otherwise used up. It
+     * overtakes the buffered records, which is safe because recovery ignores those of a deleted queue.
+     */
+    public boolean tryAppendDeletion(long queueId) {
+        if (state().kind() != JournalState.Kind.FULL) {
+            return false;
+        }
+        byte[] payload = new TopologyRecord.QueueDeleted(queueId).encode();
+        return write(new EncodedRecord(JournalRecordType.TOPOLOGY, payload), client.claimForDeletion(payload.length));
+    }
+
     private boolean write(EncodedRecord record) {
-        long position = client.claimReserved(record.payload.remaining());
+        return write(record, client.claimReserved(record.payload.remaining()));
+    }
+
+    private boolean write(EncodedRecord record, long position) {
         if (position == JournalClient.NO_CAPACITY) {
             return false;
         }
@@ -716,6 +812,16 @@ public final class BrokerJournal implements JournalListener {
         listener.onStateChanged(state);
     }
 
+    @Override
+    public void onSpaceChanged() {
+        listener.onSpaceChanged();
+    }
+
+    /** See {@link Journal#isReserveLow}. Callers then refuse or omit the records that clients could repeat without end. */
+    public boolean isReserveLow() {
+        return journal.isReserveLow();
+    }
+
     public boolean isReplicated() {
         return journal.isReplicated();
     }
@@ -740,7 +846,26 @@ public final class BrokerJournal implements JournalListener {
         checkEnd(journal.end());
     }
 
+    /**
+     * Runs {@code onDue} once when this loop writes beyond {@code duePosition}. Beyond {@code pausePosition}, messages
+     * find no capacity until the next call.
+     */
+    public void limitGrowth(long duePosition, long pausePosition, Runnable onDue) {
+        sampleAt = duePosition;
+        pauseAt = pausePosition;
+        sampleDue = onDue;
+        if (awaitsSample) {
+            awaitsSample = false;
+            onCapacity();
+        }
+    }
+
     private void checkEnd(long position) {
+        awaitsSample |= position >= pauseAt;
+        if (position >= sampleAt) {
+            sampleAt = Long.MAX_VALUE;
+            sampleDue.run();
+        }
         if (position >= watchedEnd) {
             watchedEnd = Long.MAX_VALUE;
             endReached.run();

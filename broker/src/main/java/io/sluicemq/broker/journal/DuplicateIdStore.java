@@ -1,10 +1,12 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.DuplicateIdCache;
 import io.sluicemq.base.CopyOnWriteMap;
-import io.sluicemq.base.RecentIdCache;
-import io.sluicemq.base.SharedBudget;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.Share;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -27,28 +29,33 @@ public final class DuplicateIdStore {
     /** The default {@code maxAuditDepth} of ActiveMQ. */
     private static final int IDS_PER_PRODUCER = 2_048;
 
-    private record Caches(RecentIdCache<DuplicateId> applicationIds, RecentIdCache<DuplicateId> sequences) {
+    private record Caches(DuplicateIdCache applicationIds, DuplicateIdCache sequences) {
 
         Caches(Share applicationIds, Share sequences) {
-            this(new RecentIdCache<>(DuplicateId::scope, IDS_PER_ADDRESS, applicationIds),
-                    new RecentIdCache<>(DuplicateId::scope, IDS_PER_PRODUCER, sequences));
+            this(new DuplicateIdCache(IDS_PER_ADDRESS, applicationIds),
+                    new DuplicateIdCache(IDS_PER_PRODUCER, sequences));
         }
     }
 
     private final Map<Integer, Caches> hosts = new CopyOnWriteMap<>();
 
     /** Retains nothing. It serves the closing sessions of a deleted virtual host. */
-    private final Caches none = new Caches(new SharedBudget(0).open(), new SharedBudget(0).open());
+    private final Caches none = new Caches(
+            new ResourceLedger(Resource.DUPLICATE_IDS, 0).share(Holder.virtualHost("")),
+            new ResourceLedger(Resource.PRODUCER_SEQUENCES, 0).share(Holder.virtualHost("")));
 
     /** Called for the virtual host of a recovered ID if it has no caches. */
     private IntConsumer onUnknownHost = _ -> {};
 
     /** Creates a store that adds virtual hosts as their IDs are restored, with {@code bytes} for each kind of ID. */
     public static DuplicateIdStore forReplay(long bytes) {
-        SharedBudget applicationIds = new SharedBudget(bytes);
-        SharedBudget sequences = new SharedBudget(bytes);
+        ResourceLedger applicationIds = new ResourceLedger(Resource.DUPLICATE_IDS, bytes);
+        ResourceLedger sequences = new ResourceLedger(Resource.PRODUCER_SEQUENCES, bytes);
         DuplicateIdStore store = new DuplicateIdStore();
-        store.onUnknownHost = hash -> store.addVirtualHost(hash, applicationIds.open(), sequences.open());
+        store.onUnknownHost = hash -> {
+            Holder host = Holder.virtualHost(Integer.toString(hash));
+            store.addVirtualHost(hash, applicationIds.share(host), sequences.share(host));
+        };
         return store;
     }
 
@@ -57,7 +64,7 @@ public final class DuplicateIdStore {
         hosts.putIfAbsent(hash, new Caches(applicationIds, sequences));
     }
 
-    public RecentIdCache<DuplicateId> cacheFor(DuplicateId id) {
+    public DuplicateIdCache cacheFor(DuplicateId id) {
         Caches caches = hosts.get(id.virtualHostHash()) instanceof Caches found ? found : none;
         return id.isSequence() ? caches.sequences : caches.applicationIds;
     }

@@ -28,6 +28,8 @@ public final class JournalRecordType {
 
     /** A {@link SessionRecord}. */
     public static final int SESSION = 14;
+    /** A block of a queue's index, which recovery reads only if a checkpoint refers to it. */
+    public static final int INDEX_BLOCK = 15;
 
     private JournalRecordType() {}
 }

@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  *  text       bytes(varint) UTF-8
  *  header     If the sign bit of headerBytes is set, extension flags (u8) and their fields precede the header, in the
  *             order of their bits. 1: {@link Message#publisherId} (i64); 2: arrivals;
- *             8: {@link Message#linkedTopics}, as count(varint) text*
+ *             8: {@link Message#linkedTopics}, as count(varint) text*; 16: {@link Message#retainedBy} (text)
  *  body       the rest, bodyBytes long. If the sign bit of bodyBytes is set, the other bits are the length of a chunked
  *             body, and the rest is a copy of its first bytes and the ID (i64) of its {@link ChunkSequence}.
  * </pre>
@@ -83,7 +83,8 @@ public final class MessageRecord {
     private static final int PUBLISHER = 1;
     private static final int ARRIVALS = 2;
     private static final int LINKED_TOPICS = 8;
-    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS | LINKED_TOPICS;
+    private static final int RETAINED_BY = 16;
+    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS | LINKED_TOPICS | RETAINED_BY;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -137,6 +138,9 @@ public final class MessageRecord {
         if (message.linkedTopics() instanceof List<String> topics) {
             length += textsBytes(topics);
         }
+        if (message.retainedBy() instanceof String user) {
+            length += NumberCodec.textBytes(user);
+        }
         int body = message.chunks() instanceof JournalBody
                 ? message.bodyPrefix().length + Long.BYTES
                 : message.bodyBytes();
@@ -146,7 +150,8 @@ public final class MessageRecord {
     private static int extensionFlags(Message message) {
         return (message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER)
                 | (message.arrivals() == null ? 0 : ARRIVALS)
-                | (message.linkedTopics() == null ? 0 : LINKED_TOPICS);
+                | (message.linkedTopics() == null ? 0 : LINKED_TOPICS)
+                | (message.retainedBy() == null ? 0 : RETAINED_BY);
     }
 
     private static int extensionBytes(Message message) {
@@ -164,6 +169,9 @@ public final class MessageRecord {
         }
         if (message.linkedTopics() instanceof List<String> topics) {
             putTexts(target, topics);
+        }
+        if (message.retainedBy() instanceof String user) {
+            NumberCodec.putText(target, user);
         }
     }
 
@@ -532,6 +540,7 @@ public final class MessageRecord {
         long publisherId = (extensions & PUBLISHER) == 0 ? ConnectionIdentity.NO_CONNECTION : NumberCodec.readLong(p);
         ArrivalAddresses arrivals = (extensions & ARRIVALS) == 0 ? null : readArrivals(p);
         List<String> linkedTopics = (extensions & LINKED_TOPICS) == 0 ? null : readTexts(p);
+        String retainedBy = (extensions & RETAINED_BY) == 0 ? null : NumberCodec.readText(p);
         byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
         if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
@@ -562,7 +571,7 @@ public final class MessageRecord {
             message = message.deadLettered(exchange, routingKey, extraKeys, deaths);
         }
         return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals)
-                .linkedTopics(linkedTopics);
+                .linkedTopics(linkedTopics).retainedBy(retainedBy);
     }
 
     private static ArrivalAddresses readArrivals(ByteBuffer p) throws MalformedRecordException {

@@ -57,7 +57,7 @@ public final class NumberCodec {
         LONG.set(out, at, value);
     }
 
-    static int readByte(ByteBuffer in) throws MalformedRecordException {
+    public static int readByte(ByteBuffer in) throws MalformedRecordException {
         require(in, 1);
         return in.get();
     }

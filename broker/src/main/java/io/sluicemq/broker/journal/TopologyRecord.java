@@ -34,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  * 12 HostPlaced        host(text) state(u8; 0 none, 1 active, 2 frozen, 3 partial) [epoch(i64) move(i64)] secret(2 i64)
  * 13 QueueImported     id(i64) originalId(i64)
  *
+ *  With the flag 8, records 3, 5 and 7 end with declaredBy(text), the user to whom their memory is charged.
+ *
  *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
  *  arguments  the map of {@link ArgumentCodec}
@@ -43,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface TopologyRecord {
 
-    /** Flag: the queue declaration includes the user name. */
+    /** Flag: the declaration includes the user name. */
     int DECLARED_BY = 8;
 
     /** The flag bits that hold a queue's {@link Ownership}. A temporary queue is never journaled. */
@@ -106,13 +108,14 @@ public sealed interface TopologyRecord {
             boolean durable,
             boolean autoDelete,
             boolean internal,
-            Map<String, @Nullable Object> arguments)
+            Map<String, @Nullable Object> arguments,
+            @Nullable String declaredBy)
             implements TopologyRecord {
 
-        public static ExchangeDeclared of(String host, ExchangeSpec spec) {
+        public static ExchangeDeclared of(String host, ExchangeSpec spec, @Nullable String declaredBy) {
             return new ExchangeDeclared(
                     host, spec.name(), spec.type(), spec.durable(), spec.autoDelete(), spec.internal(),
-                    spec.arguments());
+                    spec.arguments(), declaredBy);
         }
 
         public ExchangeSpec toSpec() {
@@ -129,12 +132,14 @@ public sealed interface TopologyRecord {
             String destination,
             boolean toExchange,
             String routingKey,
-            Map<String, @Nullable Object> arguments)
+            Map<String, @Nullable Object> arguments,
+            @Nullable String declaredBy)
             implements TopologyRecord {
 
-        public static Bound of(String host, BindingSpec spec) {
+        public static Bound of(String host, BindingSpec spec, @Nullable String declaredBy) {
             return new Bound(
-                    host, spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments());
+                    host, spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments(),
+                    declaredBy);
         }
 
         public BindingSpec toSpec() {
@@ -146,11 +151,13 @@ public sealed interface TopologyRecord {
     record Unbound(Bound binding) implements TopologyRecord {}
 
     /** Sets the declared routing types of an address. Without any, the address is no longer declared. */
-    record AddressDeclared(String host, String name, boolean anycast, boolean multicast) implements TopologyRecord {
+    record AddressDeclared(String host, String name, boolean anycast, boolean multicast, @Nullable String declaredBy)
+            implements TopologyRecord {
 
-        public static AddressDeclared of(String host, String name, Set<RoutingType> types) {
+        public static AddressDeclared of(String host, String name, Set<RoutingType> types,
+                @Nullable String declaredBy) {
             return new AddressDeclared(
-                    host, name, types.contains(RoutingType.ANYCAST), types.contains(RoutingType.MULTICAST));
+                    host, name, types.contains(RoutingType.ANYCAST), types.contains(RoutingType.MULTICAST), declaredBy);
         }
 
         public AddressSpec toSpec() {
@@ -167,11 +174,9 @@ public sealed interface TopologyRecord {
             case QueueDeclared queue -> {
                 out.octet(1).fixed(queue.id, Long.BYTES);
                 out.octet(flags(queue.durable, queue.exclusive, queue.autoDelete)
-                        | (queue.declaredBy == null ? 0 : DECLARED_BY) | flags(queue.ownership));
+                        | userFlag(queue.declaredBy) | flags(queue.ownership));
                 out.text(queue.host).text(queue.name);
-                if (queue.declaredBy != null) {
-                    out.text(queue.declaredBy);
-                }
+                writeUser(out, queue.declaredBy);
                 ArgumentCodec.write(out, queue.arguments);
             }
             case QueueDeleted queue -> out.octet(2).fixed(queue.id, Long.BYTES);
@@ -179,23 +184,42 @@ public sealed interface TopologyRecord {
             case HostPlaced placed -> writePlacement(out.octet(12).text(placed.host), placed);
             case QueuePaused queue -> out.octet(9).fixed(queue.id, Long.BYTES).octet(queue.paused ? 1 : 0);
             case ExchangeDeclared exchange -> {
-                out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal));
+                out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal)
+                        | userFlag(exchange.declaredBy));
                 ArgumentCodec.write(out.text(exchange.host).text(exchange.name).text(exchange.type),
                         exchange.arguments);
+                writeUser(out, exchange.declaredBy);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
             case Bound bound -> writeBinding(out.octet(5), bound);
             case Unbound unbound -> writeBinding(out.octet(6), unbound.binding);
-            case AddressDeclared address ->
-                out.octet(7).octet(flags(address.anycast, address.multicast, false)).text(address.host)
-                        .text(address.name);
+            case AddressDeclared address -> {
+                out.octet(7).octet(flags(address.anycast, address.multicast, false) | userFlag(address.declaredBy));
+                writeUser(out.text(address.host).text(address.name), address.declaredBy);
+            }
         }
         return out.toByteArray();
     }
 
     private static void writeBinding(ArgumentCodec.Output out, Bound bound) {
-        out.octet(bound.toExchange ? 1 : 0).text(bound.host).text(bound.source).text(bound.destination);
+        out.octet((bound.toExchange ? 1 : 0) | userFlag(bound.declaredBy));
+        out.text(bound.host).text(bound.source).text(bound.destination);
         ArgumentCodec.write(out.text(bound.routingKey), bound.arguments);
+        writeUser(out, bound.declaredBy);
+    }
+
+    private static int userFlag(@Nullable String user) {
+        return user == null ? 0 : DECLARED_BY;
+    }
+
+    private static void writeUser(ArgumentCodec.Output out, @Nullable String user) {
+        if (user != null) {
+            out.text(user);
+        }
+    }
+
+    private static @Nullable String readUser(ByteBuffer in, int flags) throws MalformedRecordException {
+        return (flags & DECLARED_BY) == 0 ? null : NumberCodec.readText(in);
     }
 
     private static int flags(boolean first, boolean second, boolean third) {
@@ -227,9 +251,10 @@ public sealed interface TopologyRecord {
             case 5 -> readBinding(in);
             case 6 -> new Unbound(readBinding(in));
             case 7 -> {
-                int types = readFlags(in, 3);
+                int types = readFlags(in, 3 | DECLARED_BY);
                 String host = NumberCodec.readText(in);
-                yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0);
+                yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0,
+                        readUser(in, types));
             }
             case 9 -> new QueuePaused(NumberCodec.readLong(in), readFlags(in, 1) != 0);
             case 10, 11 -> throw MalformedRecordException.ofEarlierShard();
@@ -246,7 +271,7 @@ public sealed interface TopologyRecord {
         int flags = readFlags(in, 7 | DECLARED_BY | OWNERSHIP);
         String host = NumberCodec.readText(in);
         String name = NumberCodec.readText(in);
-        String declaredBy = (flags & DECLARED_BY) == 0 ? null : NumberCodec.readText(in);
+        String declaredBy = readUser(in, flags);
         Ownership ownership = switch (flags & OWNERSHIP) {
             case 0 -> null;
             case 16 -> Ownership.ORDINARY;
@@ -261,21 +286,23 @@ public sealed interface TopologyRecord {
     }
 
     private static ExchangeDeclared readExchange(ByteBuffer in) throws MalformedRecordException {
-        int flags = readFlags(in, 7);
+        int flags = readFlags(in, 7 | DECLARED_BY);
         String host = NumberCodec.readText(in);
         String name = NumberCodec.readText(in);
         String type = NumberCodec.readText(in);
         return new ExchangeDeclared(
-                host, name, type, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, ArgumentCodec.readMap(in));
+                host, name, type, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, ArgumentCodec.readMap(in),
+                readUser(in, flags));
     }
 
     private static Bound readBinding(ByteBuffer in) throws MalformedRecordException {
-        boolean toExchange = readFlags(in, 1) != 0;
+        int flags = readFlags(in, 1 | DECLARED_BY);
         String host = NumberCodec.readText(in);
         String source = NumberCodec.readText(in);
         String destination = NumberCodec.readText(in);
         String key = NumberCodec.readText(in);
-        return new Bound(host, source, destination, toExchange, key, ArgumentCodec.readMap(in));
+        return new Bound(host, source, destination, (flags & 1) != 0, key, ArgumentCodec.readMap(in),
+                readUser(in, flags));
     }
 
     private static int readFlags(ByteBuffer in, int known) throws MalformedRecordException {

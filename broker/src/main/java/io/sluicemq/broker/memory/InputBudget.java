@@ -3,12 +3,20 @@ package io.sluicemq.broker.memory;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.metrics.LoopCounters;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
@@ -16,25 +24,28 @@ import java.util.concurrent.TimeUnit;
  * One loop's part of the budget for input that is not yet in a queue: unread socket buffers, incomplete frames and
  * bodies, queued commands, blocked publishes and uncommitted sends. Owned by that loop.
  *
- * <p>While the budget is exceeded, it restricts the virtual hosts that hold more than an equal part of it. Their
+ * <p>It restricts the users that have reached their limit under the {@link io.sluicemq.base.resource.SharingRule}.
+ * Restricted users can still exceed the budget, so each user may also hold an equal part of a quarter of it. Restricted
  * connections read in small steps. One that exceeds its equal share moves what it can to the journal, and then needs a
  * turn to continue. It keeps the turn until it is within its share again, so turns cannot accumulate memory.
  *
  * <p>Invariant: a virtual host in which a connection waits has a connection with a turn, which this budget never pauses.
  * Incomplete messages therefore cannot deadlock, and a stalled client delays only its own virtual host. While all turns
- * of a virtual host belong to producers of full addresses, it has an extra turn for its other connections.
+ * of a virtual host belong to producers of full addresses, it has an extra turn for its other connections. Half of
+ * the turns are reserved for users that have none.
  */
 @LoopOwned
 public final class InputBudget {
 
     private static final int MIN_READ_BYTES = 2048;
+    private static final int CHARGE_STEPS = 64;
     private static final long MIN_SHARE_BYTES = 4096;
     /** The memory that a connection needs to complete one message or chunk: a frame and a body buffer. */
     private static final long TURN_BYTES = 256 << 10;
     private static final long SWEEP_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** A connection. Its methods are called in separate tasks, or from {@link Account#check}. */
-    public interface Holder {
+    public interface Client {
 
         /** Moves as much input to the journal as possible. */
         void spill();
@@ -53,10 +64,26 @@ public final class InputBudget {
         long bytes;
     }
 
+    private static final class User {
+
+        final Share share;
+        long bytes;
+        /** What the ledger knows of {@link #bytes}. It is updated in steps, because input changes with every message. */
+        long chargedBytes;
+        int accounts;
+        int turns;
+
+        User(Share share) {
+            this.share = share;
+        }
+    }
+
     private final Loop loop;
     private final MemoryBudget budget;
     private final LoopCounters counters;
     private final Map<String, Tenant> tenants = new LinkedHashMap<>();
+    private final Map<Holder, User> users = new HashMap<>();
+    private final ResourceLedger ledger = new ResourceLedger(Resource.INPUT_MEMORY, 0);
     private long limitBytes;
     private long usedBytes;
     private int accounts;
@@ -70,10 +97,31 @@ public final class InputBudget {
         this.counters = counters;
     }
 
-    /** Opens a connection's account, which {@link Account#close} must end. */
-    public Account open(String virtualHost, Holder holder) {
+    /** Call whenever a loop has been added. */
+    void updateLimit() {
         limitBytes = Math.max(TURN_BYTES, budget.perLoop(budget.limits().bufferedInputBytes()));
-        Account account = new Account(virtualHost, tenants.computeIfAbsent(virtualHost, _ -> new Tenant()), holder);
+        ledger.capacity(limitBytes);
+    }
+
+    /** Sums the budgets of all loops. A holder is limited if it is on any of them. May be called from any thread. */
+    static ResourceUsage usage(List<InputBudget> loops) {
+        List<ResourceUsage> parts = loops.stream().map(each -> each.ledger.usage()).toList();
+        Map<Holder, HolderUsage> holders = new LinkedHashMap<>();
+        parts.forEach(part -> part.holders().forEach(each -> holders.merge(each.holder(), each,
+                (a, b) -> new HolderUsage(a.holder(), a.used() + b.used(), a.limit() + b.limit(),
+                        a.limited() || b.limited()))));
+        return new ResourceUsage(Resource.INPUT_MEMORY, parts.stream().mapToLong(ResourceUsage::capacity).sum(),
+                parts.stream().mapToLong(ResourceUsage::used).sum(),
+                parts.stream().mapToLong(ResourceUsage::denials).sum(),
+                holders.values().stream().sorted(Comparator.comparingLong(HolderUsage::used).reversed()).toList());
+    }
+
+    /** Opens the account of a user's connection, which {@link Account#close} must end. */
+    public Account open(Holder user, Client client) {
+        String virtualHost = Objects.requireNonNull(user.nameOf(Holder.Kind.VIRTUAL_HOST));
+        Account account = new Account(virtualHost, tenants.computeIfAbsent(virtualHost, _ -> new Tenant()),
+                users.computeIfAbsent(user, _ -> new User(ledger.share(user))), client);
+        account.user.accounts++;
         account.tenant.accounts.add(account);
         accounts++;
         return account;
@@ -84,8 +132,23 @@ public final class InputBudget {
         return usedBytes > limitBytes / 2;
     }
 
-    private boolean restricts(Tenant tenant) {
-        return usedBytes > limitBytes && tenant.bytes > limitBytes / tenants.size();
+    /** Below three quarters, no user can have reached its limit. */
+    private boolean mayRestrict() {
+        return usedBytes > limitBytes - limitBytes / 4;
+    }
+
+    private boolean restricts(User user) {
+        return mayRestrict() && user.bytes > limitBytes / 4 / users.size()
+                && (usedBytes > limitBytes || user.share.headroom() <= 0);
+    }
+
+    private void charge(User user, long deltaBytes) {
+        user.bytes += deltaBytes;
+        long uncharged = user.bytes - user.chargedBytes;
+        if (user.bytes == 0 ? uncharged != 0 : Math.abs(uncharged) >= limitBytes / CHARGE_STEPS) {
+            user.chargedBytes = user.bytes;
+            user.share.acquire(uncharged);
+        }
     }
 
     /** Connections that arrived early may hold larger shares, so the share is minimal once those add up too far. */
@@ -93,8 +156,8 @@ public final class InputBudget {
         return usedBytes > 2 * limitBytes ? MIN_SHARE_BYTES : Math.max(MIN_SHARE_BYTES, limitBytes / accounts);
     }
 
-    private boolean hasFreeTurn(Tenant tenant) {
-        return tenant.turns.isEmpty() || turns < Math.max(2, limitBytes / 2 / TURN_BYTES);
+    private boolean hasFreeTurn(Tenant tenant, User user) {
+        return tenant.turns.isEmpty() || turns < Math.max(2, limitBytes / 2 / TURN_BYTES) * (user.turns == 0 ? 2 : 1);
     }
 
     private void scheduleDispatch() {
@@ -111,7 +174,7 @@ public final class InputBudget {
             for (Account next : List.copyOf(tenant.waiting)) {
                 if (!next.exceedsShare() || next.takeTurn()) {
                     tenant.waiting.remove(next);
-                    next.holder.onInputWait(false);
+                    next.client.onInputWait(false);
                 }
             }
         }
@@ -122,7 +185,7 @@ public final class InputBudget {
         sweepScheduled = false;
         for (Account each : tenants.values().stream().flatMap(tenant -> tenant.accounts.stream()).toList()) {
             if (isTight() && each.bytes > shareBytes()) {
-                each.holder.spill();
+                each.client.spill();
             }
         }
     }
@@ -132,15 +195,17 @@ public final class InputBudget {
 
         private final String virtualHost;
         private final Tenant tenant;
-        private final Holder holder;
+        private final User user;
+        private final Client client;
         private long bytes;
         private boolean closed;
         private boolean hasExtraTurn;
 
-        private Account(String virtualHost, Tenant tenant, Holder holder) {
+        private Account(String virtualHost, Tenant tenant, User user, Client client) {
             this.virtualHost = virtualHost;
             this.tenant = tenant;
-            this.holder = holder;
+            this.user = user;
+            this.client = client;
         }
 
         public String virtualHost() {
@@ -152,6 +217,7 @@ public final class InputBudget {
             if (!closed) {
                 bytes += deltaBytes;
                 tenant.bytes += deltaBytes;
+                charge(user, deltaBytes);
                 usedBytes += deltaBytes;
                 counters.add(Counter.INPUT_BYTES, deltaBytes);
                 if (deltaBytes < 0 && turns > 0) {
@@ -162,14 +228,14 @@ public final class InputBudget {
 
         /** Returns the most bytes that the connection should read before the next {@link #check}. */
         public int maxReadBytes() {
-            return !closed && restricts(tenant)
+            return !closed && restricts(user)
                     ? Math.clamp(shareBytes() / 2, MIN_READ_BYTES, Integer.MAX_VALUE)
                     : Integer.MAX_VALUE;
         }
 
         /** Makes the connection spill or wait if it holds too much. Call after each read has been processed. */
         public void check() {
-            if (usedBytes <= limitBytes) {
+            if (!mayRestrict()) {
                 return;
             }
             if (!sweepScheduled) {
@@ -177,34 +243,36 @@ public final class InputBudget {
                 loop.schedule(SWEEP_DELAY_NANOS, InputBudget.this::sweep);
             }
             if (exceedsShare()) {
-                holder.spill();
+                client.spill();
             }
-            if (!exceedsShare() || (hasExtraTurn && holder.awaitsConsumers())) {
+            if (!exceedsShare() || (hasExtraTurn && client.awaitsConsumers())) {
                 endTurn();
             }
             if (tenant.turns.contains(this)) {
-                if (!tenant.waiting.isEmpty() && holder.awaitsConsumers()) {
+                if (!tenant.waiting.isEmpty() && client.awaitsConsumers()) {
                     scheduleDispatch(); // the extra turn may be due
                 }
             } else if (exceedsShare() && !(tenant.waiting.isEmpty() && takeTurn()) && tenant.waiting.add(this)) {
-                holder.onInputWait(true);
+                ledger.countDenial();
+                client.onInputWait(true);
                 scheduleDispatch();
             }
         }
 
         private boolean exceedsShare() {
-            return !closed && restricts(tenant) && bytes > shareBytes();
+            return !closed && restricts(user) && bytes > shareBytes();
         }
 
         private boolean takeTurn() {
-            boolean extra = !hasFreeTurn(tenant);
-            if (extra && (holder.awaitsConsumers()
-                    || !tenant.turns.stream().allMatch(each -> each.holder.awaitsConsumers()))) {
+            boolean extra = !hasFreeTurn(tenant, user);
+            if (extra && (client.awaitsConsumers()
+                    || !tenant.turns.stream().allMatch(each -> each.client.awaitsConsumers()))) {
                 return false;
             }
             hasExtraTurn = extra;
             tenant.turns.add(this);
             turns++;
+            user.turns++;
             return true;
         }
 
@@ -212,6 +280,7 @@ public final class InputBudget {
             if (tenant.turns.remove(this)) {
                 hasExtraTurn = false;
                 turns--;
+                user.turns--;
                 scheduleDispatch();
             }
         }
@@ -219,7 +288,7 @@ public final class InputBudget {
         /** Names the connection that holds the most input among those for whose turn this one waits. */
         public String describeHolder() {
             return tenant.turns.stream().max(Comparator.comparingLong(each -> each.bytes))
-                    .map(each -> "connection " + each.holder + " (" + (each.bytes >> 10) + " KiB of the "
+                    .map(each -> "connection " + each.client + " (" + (each.bytes >> 10) + " KiB of the "
                             + (tenant.bytes >> 10) + " KiB of input that this virtual host holds)")
                     .orElse("other connections of this virtual host");
         }
@@ -234,6 +303,9 @@ public final class InputBudget {
             tenant.waiting.remove(this);
             tenant.accounts.remove(this);
             accounts--;
+            if (--user.accounts == 0) {
+                users.remove(user.share.holder());
+            }
             if (tenant.accounts.isEmpty()) {
                 tenants.remove(virtualHost);
             }

@@ -10,7 +10,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
-import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
@@ -32,12 +31,13 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private final PageOutScheduler pageOuts;
     private final InputBudget input;
     private final JournalReadLimiter reads = new JournalReadLimiter(this);
-    private final UnackedAllowance.Pool unackedPool;
+
     private boolean tight;
     private boolean low;
     private boolean adjustScheduled;
     private long deferredBytes;
     private long parkedBytes;
+    private Runnable usageListener = () -> {};
     private long unreportedBytes;
     private long unreportedLargeBytes;
 
@@ -50,18 +50,12 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         this.counters = counters;
         this.alarms = alarms;
         this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues, this::report);
-        this.unackedPool = budget.unackedEntries().addLoop(loop, counters);
         this.pageOuts = new PageOutScheduler(loop);
         this.input = new InputBudget(loop, budget, counters);
     }
 
     public MemoryBudget budget() {
         return budget;
-    }
-
-    @Override
-    public UnackedAllowance.Pool unackedPool() {
-        return unackedPool;
     }
 
     public InputBudget input() {
@@ -149,10 +143,16 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         }
     }
 
+    /** Sets a listener for every change of usage. Call once, before the loop has work. */
+    public void onUsageChanged(Runnable listener) {
+        usageListener = listener;
+    }
+
     /** @param largeDeltaBytes the part of the change that belongs to large messages */
     public void adjust(long deltaBytes, long largeDeltaBytes) {
         counters.add(Counter.MESSAGE_BYTES, deltaBytes);
         holders.onUsageChanged();
+        usageListener.run();
         unreportedBytes += deltaBytes;
         unreportedLargeBytes += largeDeltaBytes;
         if (Math.abs(unreportedBytes) >= REPORT_THRESHOLD_BYTES

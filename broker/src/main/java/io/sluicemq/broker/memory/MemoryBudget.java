@@ -9,7 +9,10 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceRegistry;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
@@ -57,10 +60,16 @@ public final class MemoryBudget {
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
-    private final Map<Budget, SharedBudget> shared = new EnumMap<>(Budget.class);
+    private final Map<Resource, ResourceLedger> ledgers = new EnumMap<>(Resource.class);
+    private final ResourceRegistry resources = new ResourceRegistry();
+    /** Contains the {@link MemorySamples} of all loops. */
+    final ResourceLedger sampled = new ResourceLedger(Resource.MESSAGE_MEMORY, 0);
+
+    /** Equals {@link #usedBytes}, for other threads. */
+    private final ConcurrentCounter publishedBytes = new ConcurrentCounter();
+
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
-    private final UnackedEntryBudget unackedEntries = new UnackedEntryBudget();
     private @Nullable UnsentMessageBudget unsent;
     private long usedBytes;
     private long largeBytes;
@@ -82,29 +91,38 @@ public final class MemoryBudget {
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
         this.limits = new MessageMemoryLimits(budgetBytes);
-        for (Budget each : Budget.values()) {
-            shared.put(each, new SharedBudget(each.limitBytes(limits)));
-        }
+        limits.capacities().forEach((resource, bytes) -> ledgers.put(resource, resources.newLedger(resource, bytes)));
         this.home = home;
         this.logTimer = new OneShotTimer(home);
+        resources.register(Resource.MESSAGE_MEMORY, this::usage);
+        resources.register(Resource.INPUT_MEMORY,
+                () -> InputBudget.usage(loops.stream().map(LoopMemoryTracker::input).toList()));
+    }
+
+    private ResourceUsage usage() {
+        ResourceUsage samples = sampled.usage();
+        return new ResourceUsage(Resource.MESSAGE_MEMORY, budgetBytes, Math.max(0, publishedBytes.sum()),
+                samples.denials(), samples.holders());
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
     public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters,
             ResourceAlarmMonitor alarms) {
         loops.add(new LoopMemoryTracker(this, loop, queues, counters, alarms));
+        loops.forEach(each -> each.input().updateLimit());
         if (loop == home) {
             unsent = new UnsentMessageBudget(loops.getLast(), counters);
         }
         return loops.getLast();
     }
 
-    public UnsentMessageBudget unsent() {
-        return requireNonNull(unsent, "the first loop is not registered");
+    /** The resources that belong to this engine. May be called from any thread. */
+    public ResourceRegistry resources() {
+        return resources;
     }
 
-    UnackedEntryBudget unackedEntries() {
-        return unackedEntries;
+    public UnsentMessageBudget unsent() {
+        return requireNonNull(unsent, "the first loop is not registered");
     }
 
     boolean isExceededByLargeMessages() {
@@ -132,6 +150,7 @@ public final class MemoryBudget {
 
     private void add(long delta, long largeDelta) {
         usedBytes += delta;
+        publishedBytes.add(delta);
         largeBytes += largeDelta;
         if (tight != usedBytes > limits.tightBytes()) {
             tight = !tight;
@@ -247,6 +266,15 @@ public final class MemoryBudget {
         }
     }
 
+    /** Makes the other loops scan their holders, whose limits depend on the samples of {@code here}. */
+    void onSamplesChanged(Loop here) {
+        for (LoopMemoryTracker memory : loops) {
+            if (memory.loop != here) {
+                here.send(memory.loop, memory.holders()::onUsageChanged);
+            }
+        }
+    }
+
     /** The memory of all uncommitted messages. Any loop may update it. */
     public ConcurrentCounter transactionBytes() {
         return transactionBytes;
@@ -280,8 +308,8 @@ public final class MemoryBudget {
         return "message memory exceeds " + ALARM_PERCENT + "% of the budget of " + (budgetBytes >> 20) + " MiB";
     }
 
-    /** May be called from any thread. */
-    public SharedBudget of(Budget budget) {
-        return requireNonNull(shared.get(budget));
+    /** Returns the ledger of a resource in {@link MessageMemoryLimits#capacities}. May be called from any thread. */
+    public ResourceLedger of(Resource resource) {
+        return requireNonNull(ledgers.get(resource));
     }
 }

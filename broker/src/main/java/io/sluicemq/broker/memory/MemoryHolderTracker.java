@@ -4,8 +4,10 @@ import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -13,20 +15,22 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 
 /**
  * During a memory alarm, marks the queues of one loop that exceed their share of the budget, which blocks their
- * producers. The shares add up to at most half the budget, so the marked queues hold the rest. Owned by that loop.
+ * producers. The {@link io.sluicemq.base.resource.SharingRule} decides the shares. Owned by that loop.
  *
- * <p>Shares shrink with the square of the free reserve. Each further queue that a client fills therefore gets less than
- * the previous one, and the reserve remains available to queues that hold little.
+ * <p>Credit and messages in flight can take a user beyond its limit. Every queue may therefore hold a working set
+ * regardless of the rule, so that the user's other queues continue. The working sets add up to a quarter of what is free.
  *
  * <p>Invariant: during an alarm, a scan follows every change in this loop's memory usage. Otherwise no queue is marked.
  */
 @LoopOwned
 public final class MemoryHolderTracker {
 
-    private static final long MIN_SHARE_BYTES = 1024;
+    private static final int WORKING_SETS_DIVISOR = 4;
+    private static final int MAX_WORKING_SET_DIVISOR = 16;
     private static final long MIN_TRANSACTION_SHARE_BYTES = 32L << 10;
     private static final long SCAN_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
     /** Keeps scanning to a small fraction of the loop's time, however many queues there are. */
@@ -42,6 +46,7 @@ public final class MemoryHolderTracker {
     private final MemoryBudget budget;
     private final Loop loop;
     private final Collection<Queue> queues;
+    private final MemorySamples samples;
     private final Runnable pageOut;
     private final Runnable reportUsage;
     /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
@@ -49,6 +54,7 @@ public final class MemoryHolderTracker {
 
     private Consumer<LargestHolders> sessionsInMemory = _ -> {};
     private Consumer<LargestHolders> sessionsOnDisk = _ -> {};
+    private Consumer<ObjLongConsumer<Holder>> sessionUsage = _ -> {};
     private int freeSteps = MemoryBudget.RESERVE_STEPS;
     private boolean stepsChanged;
     private long scannedShareBytes = Long.MAX_VALUE;
@@ -61,13 +67,16 @@ public final class MemoryHolderTracker {
         this.reportUsage = reportUsage;
         this.pageOut = pageOut;
         this.budget = budget;
+        this.samples = new MemorySamples(budget.sampled);
         this.loop = loop;
         this.scanTimer = new OneShotTimer(loop);
         this.queues = queues;
     }
 
-    /** Sets the actions that add this loop's sessions to a report. Call once, before the loop has work. */
-    public void sessions(Consumer<LargestHolders> inMemory, Consumer<LargestHolders> onDisk) {
+    /** Sets the actions that add this loop's sessions to the samples and reports. Call once, before the loop has work. */
+    public void sessions(Consumer<ObjLongConsumer<Holder>> usage, Consumer<LargestHolders> inMemory,
+            Consumer<LargestHolders> onDisk) {
+        sessionUsage = usage;
         sessionsInMemory = inMemory;
         sessionsOnDisk = onDisk;
     }
@@ -104,21 +113,26 @@ public final class MemoryHolderTracker {
             scannedShareBytes = Long.MAX_VALUE;
             deadLetteredBytes.keySet().forEach(queue -> queue.alarm().deadLetterTarget(null));
             deadLetteredBytes.clear();
-            markQueues(alarm ? shareBytes() : Long.MAX_VALUE);
+            markQueues();
+        } else if (alarm) {
+            updateFree();
         }
         onUsageChanged();
     }
 
     void onUsageChanged() {
         if (alarm && !scanTimer.isPending()) {
-            scanTimer.start(SCAN_DELAY_NANOS + SCAN_DELAY_NANOS_PER_QUEUE * queues.size(), this::scan);
+            scanTimer.start(SCAN_DELAY_NANOS + SCAN_DELAY_NANOS_PER_QUEUE * Math.max(queues.size(), samples.size()),
+                    this::scan);
         }
     }
 
     /** Marks a growing queue immediately, because a fast producer could use up the reserve before the next scan. */
     public void onEnqueued(Queue queue) {
-        if (alarm && !queue.isRemoved() && queue.gauges().memoryBytes() > shareBytes()) {
-            mark(queue, true);
+        if (alarm && !queue.isRemoved() && !queue.alarm().exceedsShare()
+                && queue.gauges().memoryBytes() > workingSetBytes()) {
+            samples.set(queue.holder(), queue.gauges().memoryBytes());
+            mark(queue, !fitsShare(queue));
         }
     }
 
@@ -127,7 +141,7 @@ public final class MemoryHolderTracker {
         if (alarm
                 && !source.isRemoved()
                 && target.alarm().exceedsShare()
-                && deadLetteredBytes.merge(source, bytes, Long::sum) > shareBytes()) {
+                && deadLetteredBytes.merge(source, bytes, Long::sum) > workingSetBytes()) {
             source.alarm().deadLetterTarget(target.alarm());
         }
     }
@@ -141,21 +155,57 @@ public final class MemoryHolderTracker {
         }
     }
 
-    private void markQueues(long share) {
+    private void markQueues() {
+        Map<Holder, Long> usage = alarm ? sample() : new HashMap<>();
+        samples.replace(usage);
+        if (alarm) {
+            updateFree();
+        }
+        long workingSet = workingSetBytes();
         for (Queue queue : queues) {
-            // An empty queue may keep an allocated index, which no consumer could release.
-            long held = queue.account().usedMessages() == 0 ? 0 : queue.gauges().memoryBytes();
-            mark(queue, held + queue.gauges().presettledBytes() > share);
+            mark(queue, usage.getOrDefault(queue.holder(), 0L) > workingSet && !fitsShare(queue));
         }
     }
 
+    private Map<Holder, Long> sample() {
+        Map<Holder, Long> usage = new HashMap<>();
+        ObjLongConsumer<Holder> add = (holder, bytes) -> {
+            if (bytes > 0) {
+                usage.merge(holder, bytes, Long::sum);
+            }
+        };
+        for (Queue queue : queues) {
+            // An empty queue may keep an allocated index, which no consumer could release.
+            long held = queue.account().usedMessages() == 0 ? 0 : queue.gauges().memoryBytes();
+            add.accept(queue.holder(), held + queue.gauges().presettledBytes());
+        }
+        sessionUsage.accept(add);
+        return usage;
+    }
+
+    private boolean fitsShare(Queue queue) {
+        return budget.sampled.share(queue.holder()).headroom() > 0;
+    }
+
+    private long freeBytes() {
+        return (budget.budgetBytes() - budget.limits().alarmBytes()) / MemoryBudget.RESERVE_STEPS * freeSteps;
+    }
+
+    private void updateFree() {
+        samples.setFree(freeBytes(), budget.budgetBytes() - freeBytes());
+    }
+
     private void scan() {
-        long share = shareBytes();
-        markQueues(share);
+        markQueues();
+        boolean samplesChanged = samples.takeChanged();
+        if (samplesChanged) {
+            budget.onSamplesChanged(loop);
+        }
+        long share = workingSetBytes();
         if (share < scannedShareBytes) {
             loop.execute(pageOut);
         }
-        if (stepsChanged) {
+        if (stepsChanged || (samplesChanged && budget.transactionBytes().sum() > MIN_TRANSACTION_SHARE_BYTES)) {
             refreshSessions();
         }
         scannedShareBytes = share;
@@ -171,17 +221,17 @@ public final class MemoryHolderTracker {
         return scannedShareBytes / 2;
     }
 
-    /** The memory that one queue may hold during an alarm. */
-    private long shareBytes() {
-        long share = Math.min(
-                budget.limits().holderShareBytes(),
-                budget.perLoop(budget.limits().queueShareBytes()) / Math.max(1, queues.size()));
-        return Math.max(MIN_SHARE_BYTES, scaleToReserve(share));
+    /** The memory that each queue may hold during an alarm, whatever its user holds. */
+    private long workingSetBytes() {
+        int holders = Math.max(1, Math.max(queues.size(), samples.size()));
+        return Math.min(freeBytes() / MAX_WORKING_SET_DIVISOR,
+                budget.perLoop(freeBytes() / WORKING_SETS_DIVISOR) / holders);
     }
 
     /** The memory that one session's transactions may hold during an alarm. */
-    public long transactionShareBytes() {
-        return Math.max(MIN_TRANSACTION_SHARE_BYTES, scaleToReserve(budget.limits().holderShareBytes()));
+    public long transactionShareBytes(Holder connection) {
+        return Math.max(Math.max(MIN_TRANSACTION_SHARE_BYTES, workingSetBytes()),
+                budget.sampled.share(connection).limit());
     }
 
     long scaleToReserve(long bytes) {
@@ -197,6 +247,9 @@ public final class MemoryHolderTracker {
     private void mark(Queue queue, boolean exceeds) {
         if (queue.alarm().exceedsShare() != exceeds) {
             queue.alarm().exceedsShare(exceeds);
+            if (exceeds) {
+                budget.sampled.countDenial();
+            }
             refreshSessions();
         }
     }

@@ -1,5 +1,9 @@
 package io.sluicemq.broker.memory;
 
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Resource;
+import java.util.Map;
+
 /**
  * Every threshold and share that is derived from {@code limits.message-memory}, in bytes and for the whole broker.
  *
@@ -11,7 +15,24 @@ public record MessageMemoryLimits(long budgetBytes) {
     static final int ALARM_PERCENT = 80;
 
     private static final long MIN_CONVERSION_BYTES = 1 << 20;
+    /** Covers the common prefetch of 1,000 messages. */
+    private static final long MIN_UNACKED_ENTRY_BYTES = 512 << 10;
     private static final long MAX_DUPLICATE_ID_CACHE_BYTES = 16 << 20;
+
+    /** Returns the initial capacities. The server replaces those that have a setting of their own. */
+    Map<Resource, Long> capacities() {
+        return Map.of(
+                Resource.TOPOLOGY_MEMORY, Quota.UNLIMITED,
+                Resource.CONNECTION_MEMORY, Quota.UNLIMITED,
+                Resource.BLOCKED_PUBLISH_DISK, 1L << 30,
+                Resource.CONVERSION_MEMORY, conversionBytes(),
+                Resource.XA_MEMORY, xaBytes(),
+                Resource.TRANSACTION_MEMORY, unpageableTransactionBytes(),
+                Resource.UNACKNOWLEDGED_MEMORY, unackedEntryBytes(),
+                Resource.SEARCH_INDEX_MEMORY, searchIndexBytes(),
+                Resource.DUPLICATE_IDS, duplicateIdCacheBytes(),
+                Resource.PRODUCER_SEQUENCES, duplicateIdCacheBytes());
+    }
 
     // ---- thresholds of the total usage
 
@@ -85,7 +106,7 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     /** The entries of all unacknowledged messages. */
     long unackedEntryBytes() {
-        return budgetBytes / 2;
+        return Math.max(MIN_UNACKED_ENTRY_BYTES, budgetBytes / 2);
     }
 
     /** Unsent deliveries up to {@link MemoryBudget#LARGE_BYTES}. */
@@ -100,14 +121,9 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     // ---- shares during an alarm
 
-    /** The bytes that one queue, or the transactions of one session, may hold. Fewer do not sustain an alarm. */
-    public long holderShareBytes() {
+    /** Transactions that hold fewer bytes together do not sustain an alarm. */
+    public long significantTransactionBytes() {
         return budgetBytes / 16;
-    }
-
-    /** The bytes that all queues may hold together. */
-    long queueShareBytes() {
-        return budgetBytes / 2;
     }
 
     /** The input that one session may buffer. It exceeds the fair share, which a blocked session cannot release. */
@@ -125,5 +141,10 @@ public record MessageMemoryLimits(long budgetBytes) {
     /** The size of each of the two caches of duplicate IDs. */
     public long duplicateIdCacheBytes() {
         return Math.min(MAX_DUPLICATE_ID_CACHE_BYTES, budgetBytes / 16);
+    }
+
+    /** The search indexes of all queues, which are a part of the heap's reserve. */
+    long searchIndexBytes() {
+        return budgetBytes / 16;
     }
 }

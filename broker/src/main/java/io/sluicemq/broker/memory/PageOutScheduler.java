@@ -66,7 +66,8 @@ public final class PageOutScheduler implements Runnable {
         while (hasWork() && !slice.isExhausted()) {
             SequencedSet<Queue> queues = pending.isEmpty() ? awaitingJournal : pending;
             Queue queue = queues.getFirst();
-            if (queue.pageOut(slice)) {
+            // A queue at its share of the disk must not keep the others waiting. It is added again below its share.
+            if (queue.pageOut(slice) || (slice.isJournalFull() && queue.disk().isLimited())) {
                 queues.remove(queue);
             } else if (slice.isJournalFull()) {
                 pending.remove(queue);

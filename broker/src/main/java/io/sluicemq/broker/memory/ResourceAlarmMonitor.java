@@ -26,12 +26,16 @@ public final class ResourceAlarmMonitor {
         void onSessionBlocked(Loop loop, boolean byDisk, String virtualHost, String connection);
     }
 
+    /** The reason that clients receive. It names no holder, which may belong to another user. */
+    public static final String DISK_SHARE_REASON = "the largest holders have reached their share of the disk space";
+
     private final Loop loop;
     private final Observer observer;
     private final EventSource events;
     private Runnable listener = () -> {};
     private String diskReason = "";
     private @Nullable String memoryReason;
+    private boolean diskShareReached;
     private boolean journalStopped;
     private boolean memoryExhausted;
     private boolean active;
@@ -71,6 +75,12 @@ public final class ResourceAlarmMonitor {
         }
     }
 
+    /** Sets whether any queue or connection has reached its share of the disk, and re-evaluates the sessions. */
+    public void diskShareAlarm(boolean reached) {
+        diskShareReached = reached;
+        update();
+    }
+
     private void update() {
         String reason = reason();
         if (active != (reason != null)) {
@@ -92,7 +102,7 @@ public final class ResourceAlarmMonitor {
 
     /** Reports that the alarm with this reason has blocked a session. */
     public void onSessionBlocked(String reason, String virtualHost, String connection) {
-        observer.onSessionBlocked(loop, reason.equals(diskReason), virtualHost, connection);
+        observer.onSessionBlocked(loop, reason.equals(diskReason()), virtualHost, connection);
     }
 
     /** Re-evaluates which of this loop's sessions are blocked. */
@@ -128,13 +138,29 @@ public final class ResourceAlarmMonitor {
         return memoryReason != null;
     }
 
+    /** Whether the journal is full, or some holders have reached their share of it. */
+    public boolean hasAnyDiskAlarm() {
+        return diskShareReached || hasDiskAlarm();
+    }
+
+    /** Whether the journal accepts messages, but some holders have reached their share of it. */
+    public boolean hasDiskShareAlarm() {
+        return diskShareReached && !hasDiskAlarm();
+    }
+
+    /** Returns null without any disk alarm. */
+    public @Nullable String diskReason() {
+        return hasDiskAlarm() ? diskReason : diskShareReached ? DISK_SHARE_REASON : null;
+    }
+
+    /** Whether the journal accepts no messages. */
     public boolean hasDiskAlarm() {
         return !diskReason.isEmpty();
     }
 
     /** The reason for the active alarm, or null. */
     public @Nullable String reason() {
-        return hasDiskAlarm() ? diskReason : memoryReason;
+        return hasDiskAlarm() || memoryReason == null ? diskReason() : memoryReason;
     }
 
     /** The total time spent in alarms, including the active one. */
@@ -148,7 +174,7 @@ public final class ResourceAlarmMonitor {
         loop.execute(() -> result.complete(Optional.ofNullable(reason())
                 .map(text -> new ResourceAlarmView(
                         text, TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), blockedProducers(),
-                        hasMemoryAlarm(), hasDiskAlarm()))));
+                        hasMemoryAlarm(), hasAnyDiskAlarm()))));
         return result;
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.metrics;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageRates;
@@ -11,6 +12,7 @@ import io.sluicemq.base.Histogram;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.queue.pending.RateMeter;
@@ -98,5 +100,12 @@ public final class LoopMetrics {
     public void limitExceeded(String details) {
         counters.increment(Counter.REFUSED_BY_USER_LIMIT);
         limitAudit.logDenied(details, loop.nanoTime());
+    }
+
+    /** Counts and logs a request that does not fit into its share, and returns the error for the client. */
+    public BrokerError overloaded(Share exhausted, String request) {
+        BrokerError.Overloaded error = BrokerError.Overloaded.of(exhausted);
+        limitExceeded(request + ", because " + error.reason());
+        return error;
     }
 }

@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.base.Bound;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.WildcardPattern;
@@ -108,7 +109,7 @@ public final class EventPublisher implements EventSource.Subscribers {
             table.route(requireNonNull(table.exchange(format.exchange())), key,
                     () -> format.messageOf(event, host.name()).headers(), targets);
         } catch (MatchingLimitException e) {
-            here.counters.increment(Counter.EVENTS_DROPPED);
+            onEventDropped(here, "vhost '" + host.name() + "'");
             return;
         }
         if (targets.size() == 0) {
@@ -121,7 +122,7 @@ public final class EventPublisher implements EventSource.Subscribers {
             if (only != null && !target.equals(only)) {
                 continue;
             } else if (!PublishDestination.fits(key) || !inFlight.tryAcquire()) {
-                here.counters.increment(Counter.EVENTS_DROPPED);
+                onEventDropped(here, target.queue());
             } else if (target.home() == here) {
                 here.loop.execute(() -> submit(host, target, message)); // the cause may be an operation of this queue
             } else {
@@ -149,11 +150,16 @@ public final class EventPublisher implements EventSource.Subscribers {
         if (target.queue().gauges().ready() >= MAX_BACKLOG
                 || (account.parent() instanceof CapacityAccount total && !total.canEverFit(
                         HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))) {
-            here.counters.increment(Counter.EVENTS_DROPPED);
+            onEventDropped(here, target.queue());
         } else {
             host.queueHost(here.loop.index()).admission().submit(new EventRequest(target, message.withBodyOf(message)),
                     this);
         }
+    }
+
+    private static void onEventDropped(LoopContext here, Object subject) {
+        here.counters.increment(Counter.EVENTS_DROPPED);
+        Bound.EVENT_MESSAGES.reached(subject, 1);
     }
 
     private static final class EventRequest extends MessageAdmissionRequest {
@@ -187,7 +193,7 @@ public final class EventPublisher implements EventSource.Subscribers {
 
         @Override
         protected void onRejected(BrokerError error) {
-            here.counters.increment(Counter.EVENTS_DROPPED);
+            onEventDropped(here, targets()[0].queue());
         }
     }
 

@@ -75,6 +75,7 @@ public final class HostExport implements VirtualHostStore.Export {
     private void takeSnapshot() {
         var _ = host.placement().whenIdle()
                 .thenCompose(_ -> HostSnapshot.take(host, contexts, false))
+                .thenApply(this::requireMemory)
                 .thenCompose(first -> barrier()
                         .thenCompose(_ -> host.placement().whenIdle())
                         .thenCompose(_ -> HostSnapshot.take(host, contexts, true))
@@ -86,6 +87,16 @@ public final class HostExport implements VirtualHostStore.Export {
                     size.completeExceptionally(failure);
                     return null;
                 });
+    }
+
+    /** A backlog can be far larger than the heap, and the export holds the position of each record. */
+    private HostSnapshot requireMemory(HostSnapshot measured) {
+        long messages = measured.size().messages();
+        if (messages * POSITION_BYTES > home.memory.budget().budgetBytes()) {
+            throw new IllegalStateException("exporting " + messages + " messages needs " + messages * POSITION_BYTES
+                    + " bytes, which is more than limits.message-memory");
+        }
+        return measured;
     }
 
     private CompletableFuture<?> barrier() {

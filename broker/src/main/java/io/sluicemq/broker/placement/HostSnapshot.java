@@ -1,5 +1,7 @@
 package io.sluicemq.broker.placement;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.placement.VirtualHostSize;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -7,8 +9,12 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges;
+import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.QueueSections;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.ChunkSequence;
@@ -95,6 +101,10 @@ public final class HostSnapshot {
         private @Nullable QueueSnapshot current;
         /** The messages of the current queue that no section has listed. */
         private long unlisted;
+        private @Nullable IndexBlockStore blocks;
+        /** The blocks of {@link #indexSection} that have yet to be replaced by their entries. */
+        private final ArrayDeque<IndexBlock> unread = new ArrayDeque<>();
+        private @Nullable IndexSection indexSection;
 
         QueueCollector(LoopContext context) {
             this.context = context;
@@ -111,21 +121,41 @@ public final class HostSnapshot {
         private void run() {
             try {
                 long limit = messages + CheckpointChunks.CHUNK_BYTES;
-                for (int i = 0; i < QUEUES_PER_ITERATION && !done.isDone() && messages < limit; i++) {
+                for (int i = 0; i < QUEUES_PER_ITERATION && !done.isDone() && messages < limit && unread.isEmpty();
+                        i++) {
                     step();
                 }
             } catch (MalformedRecordException | RuntimeException e) {
                 done.completeExceptionally(e);
             }
-            if (!done.isDone()) {
+            if (!done.isDone() && unread.poll() instanceof IndexBlock block) {
+                requireNonNull(blocks).read(block, contents -> {
+                    addContents(contents);
+                    run();
+                }, done::completeExceptionally);
+            } else if (!done.isDone()) {
                 context.loop.execute(this::run);
             }
+        }
+
+        private void addContents(BlockContents contents) {
+            contents.blocks().reversed().forEach(unread::addFirst);
+            if (!contents.entries().isEmpty()) {
+                requireNonNull(indexSection).encodeWith(contents.entries(), HostSnapshot.this::add);
+            }
+            unlisted -= contents.entries().size();
+            contents.entries().forEach(each -> addRecord(each.position(), each.share()));
         }
 
         private void step() throws MalformedRecordException {
             if (current != null) {
                 current = current.encodeNext(section.clear()) ? current : null;
-                add(section.flip());
+                if (IndexSection.isAt(section.flip())) {
+                    indexSection = IndexSection.decode(section);
+                    addContents(indexSection.contents());
+                    return;
+                }
+                add(section);
                 QueueSections.forEachRecord(section, (position, share) -> {
                     unlisted--;
                     addRecord(position, share);
@@ -134,6 +164,7 @@ public final class HostSnapshot {
             }
             nonPersistent += Math.max(0, unlisted);
             if (remaining.poll() instanceof Queue queue) {
+                blocks = queue.journal().indexBlocks();
                 QueueGauges gauges = queue.gauges();
                 unlisted = (long) gauges.ready() + gauges.unsettled() + gauges.delayed() + gauges.pendingDeadLetters();
                 current = CheckpointChunks.beginQueue(queue, HostSnapshot.this::add);

@@ -8,9 +8,12 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.queue.pending.DeadLetterBacklog;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -102,10 +105,12 @@ final class MessageLocator {
 
     private final QueueCoordinator queue;
     private final Set<MessageState> states;
+    private final List<SearchKey> searchKeys;
     private final boolean takes;
     private final boolean defers;
     private final String prefix;
     private final long[] endSequences;
+    private final long endArrivalOrder;
     private final long total;
 
     /** Null unless the messages are selected by ID. */
@@ -116,13 +121,16 @@ final class MessageLocator {
     private boolean stale;
     private @Nullable SortedSection<?> sorted;
 
-    MessageLocator(QueueCoordinator queue, MessageSelection selection, String after, boolean takes) {
+    MessageLocator(QueueCoordinator queue, MessageSelection selection, List<SearchKey> searchKeys, String after,
+            boolean takes) {
+        this.searchKeys = searchKeys;
         this.queue = queue;
         this.states = selection.states();
         this.takes = takes;
         this.defers = queue.role() == QueueRole.DEFERRAL;
         this.prefix = requireNonNull(queue.messageIdPrefix);
         this.endSequences = queue.ready.nextSequences();
+        this.endArrivalOrder = queue.scheduled.nextArrivalOrder();
         this.wanted = selection.ids().isEmpty() ? null : keysOf(selection.ids());
         this.total = wanted != null
                 ? wanted.size()
@@ -159,6 +167,14 @@ final class MessageLocator {
         return each.section + "." + idOf(each);
     }
 
+    /** Adds a message that has just been located to the search index. */
+    void onExamined(Candidate each, Message content) {
+        if (each.section == READY) {
+            queue.search.onExamined(searchKeys, content, (int) (endSequences.length - 1 - each.key.major),
+                    each.key.minor);
+        }
+    }
+
     boolean isStale() {
         return stale;
     }
@@ -187,15 +203,30 @@ final class MessageLocator {
         };
     }
 
+    /** Starts to load the index block that a candidate may be in, and returns false if there is none. */
+    boolean load(Candidate each, StoredIndex.ResultListener listener) {
+        int level = (int) (endSequences.length - 1 - each.key.major);
+        if (each.section == READY && queue.ready.isStored(level, each.key.minor)) {
+            queue.ready.paged(level).load(each.key.minor, listener);
+        } else if (each.section == SCHEDULED && scheduledIndex().isStoredFrom(scheduledKey(each.key))) {
+            scheduledIndex().loadFrom(scheduledKey(each.key), listener);
+        } else {
+            return false;
+        }
+        return true;
+    }
+
     /** Does a bounded amount of work, which adds up to {@code max} messages, and possibly none. */
     void addNext(Collection<Candidate> out, int max) {
         long size = size(section);
         boolean ended = size == 0;
         if (!ended && section == READY && wanted == null) {
             ended = addReady(out, max);
+        } else if (!ended && section == SCHEDULED && wanted == null) {
+            ended = addScheduled(out, max);
         } else if (!ended) {
             sorted = sorted == null ? sortSection() : sorted;
-            ended = sorted.addNext(out, takes && section != READY ? Math.clamp(MAX_HEAP_WORK / size, 1, max) : max);
+            ended = sorted.addNext(out, takes && section < READY ? Math.clamp(MAX_HEAP_WORK / size, 1, max) : max);
         }
         if (ended) {
             section++;
@@ -208,13 +239,35 @@ final class MessageLocator {
     private boolean addReady(Collection<Candidate> out, int max) {
         for (int i = 0; i < max && last.major < endSequences.length; i++) {
             int level = (int) (endSequences.length - 1 - last.major);
-            long sequence = queue.ready.firstFrom(level, last.minor + 1);
+            long sequence = queue.ready.firstFrom(level, queue.search.nextCandidate(searchKeys, level, last.minor + 1));
             last = sequence < endSequences[level] ? keyOf(level, sequence) : new Key(last.major + 1, -1);
             if (last.minor >= 0) {
                 out.add(ready(last));
+                if (queue.ready.isStored(level, sequence)) {
+                    break; // the block tells which of the next numbers are in use
+                }
             }
         }
         return last.major >= endSequences.length;
+    }
+
+    /** Returns whether the section has ended. */
+    private boolean addScheduled(Collection<Candidate> out, int max) {
+        Key from = new Key(last.major, last.minor + 1);
+        List<ScheduledMessage> next = scheduledIndex().listFrom(scheduledKey(from), max);
+        for (ScheduledMessage each : next) {
+            last = keyOf(each);
+            if (each.arrivalOrder < endArrivalOrder) { // a message that is put back gets a new number
+                out.add(scheduled(last));
+            }
+        }
+        if (next.isEmpty() && scheduledIndex().isStoredFrom(scheduledKey(from))) {
+            last = from;
+            out.add(new Candidate(SCHEDULED, from, () -> from.minor < endArrivalOrder ? scheduled(from).locate() : null,
+                    scheduled(from)::take));
+            return false;
+        }
+        return next.isEmpty();
     }
 
     private SortedSection<?> sortSection() {
@@ -233,7 +286,9 @@ final class MessageLocator {
             case READY -> new SortedSection<>(
                     requireNonNull(wanted).stream().filter(key -> key.major < endSequences.length).iterator(),
                     key -> key, this::ready);
-            default -> new SortedSection<>(queue.scheduled.all().iterator(), MessageLocator::keyOf, this::scheduled);
+            default ->
+                new SortedSection<>(requireNonNull(wanted).stream().filter(key -> key.major > LEAVING_KEY).iterator(),
+                        key -> key, this::scheduled);
         };
     }
 
@@ -304,15 +359,26 @@ final class MessageLocator {
     }
 
     private static Key keyOf(ScheduledMessage each) {
-        return new Key(LEAVING_KEY + Math.clamp(each.dueAtMillis(), 1, 1L << 60), each.arrivalOrder);
+        return new Key(LEAVING_KEY + each.dueAtMillis(), each.arrivalOrder);
     }
 
-    private Candidate scheduled(ScheduledMessage each) {
-        return new Candidate(SCHEDULED, keyOf(each), () -> each.removed
-                ? null
-                : new Location(MessageState.SCHEDULED, each.message, PagedIndex.position(each.location),
-                        each.sizeBytes(), false, 0),
-                content -> queue.scheduled.take(each, content, queue.pager.mapper()));
+    private static ScheduledMessage scheduledKey(Key key) {
+        return ScheduledMessage.key(key.major - LEAVING_KEY, key.minor);
+    }
+
+    private ScheduledIndex scheduledIndex() {
+        return requireNonNull(queue.scheduled.index());
+    }
+
+    private Candidate scheduled(Key key) {
+        ScheduledMessage sought = scheduledKey(key);
+        return new Candidate(SCHEDULED, key,
+                () -> scheduledIndex().get(sought) instanceof ScheduledMessage each
+                        ? new Location(MessageState.SCHEDULED, each.message, PagedIndex.position(each.location),
+                                each.sizeBytes(), false, 0)
+                        : null,
+                content -> queue.scheduled.take(requireNonNull(scheduledIndex().get(sought)), content,
+                        queue.pager.mapper()));
     }
 
     /** A snapshot of a section that has no order, which is sorted over several steps. */

@@ -10,6 +10,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.MessageLocator.Candidate;
 import io.sluicemq.broker.queue.MessageLocator.Location;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -90,7 +91,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         this.filter = filter;
         this.taker = taker;
         this.after = after;
-        this.locator = new MessageLocator(queue, selection, after, taker != null);
+        this.locator = new MessageLocator(queue, selection, SearchKey.of(filter), after, taker != null);
     }
 
     /** Finds up to {@code max} further messages. The receiver runs on the queue's loop, in a later task. */
@@ -125,11 +126,15 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         return matches.size() >= maxMatches || matchedBytes >= MAX_SLICE_BYTES || examined >= MAX_SLICE_EXAMINED;
     }
 
-    /** Returns false if the scan continues in another task, or has failed. */
+    /** Returns false if the scan continues in another task. */
     private boolean examineBatch(boolean firstIsPaid) {
         for (boolean paid = firstIsPaid; !batch.isEmpty() && !isSliceFull(); paid = false) {
             Candidate candidate = batch.element();
             Location now = candidate.locate();
+            boolean stillPaid = paid;
+            if (now == null && locator.load(candidate, loaded -> onIndexLoaded(loaded, stillPaid))) {
+                return false;
+            }
             if (now != null && selection.states().contains(now.state())) {
                 Message message = now.message() != null ? now.message() : candidate.read;
                 if (message == null) {
@@ -146,12 +151,15 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         return true;
     }
 
-    private boolean pay(long cost, boolean paid) {
-        if (cost > MessageFilter.MAX_COST) {
-            reply(new BrokerError.LimitReached(
-                    "matching work", queue.name(), queue.account().virtualHost(), MessageFilter.MAX_COST));
-            return false;
+    private void onIndexLoaded(boolean loaded, boolean paid) {
+        if (loaded) {
+            run(paid);
+        } else {
+            reply(new BrokerError.Unavailable("the index of " + queue + " cannot be read; see the broker's log"));
         }
+    }
+
+    private boolean pay(long cost, boolean paid) {
         if (paid || queue.services.matching().tryCharge(cost + MESSAGE_COST)) {
             return true;
         }
@@ -161,7 +169,8 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
 
     private void examine(Candidate candidate, Location now, Message message) {
         examined++;
-        if (!selection.condition().test(message) || (filter != null && !filter.matches(message))
+        locator.onExamined(candidate, message);
+        if (!selection.condition().test(message) || (filter != null && !filter.matches(queue.propertiesOf(message)))
                 || (message.chunks() instanceof ChunkedBody body && !body.retain())) {
             return;
         }

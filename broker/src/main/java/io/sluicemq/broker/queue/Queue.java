@@ -13,7 +13,11 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
@@ -24,6 +28,7 @@ import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
@@ -50,6 +55,9 @@ public final class Queue {
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
     private final QueueAlarmState alarm = new QueueAlarmState();
+    private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
+            new SnapshotRef<@Nullable PublishRateLimit>(null);
+    private final QueueDiskState disk = new QueueDiskState();
     private @Nullable QueueLocks lockHolder;
 
     public Queue(QueueDefinition definition, QueueHost host) {
@@ -96,6 +104,23 @@ public final class Queue {
         parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
+        parts.dispatcher.setMaxRate(settings.dispatchRateOf(spec()));
+        RateLimiter.Rate rate = settings.publishRateOf(spec());
+        if (publishRate() instanceof PublishRateLimit limit) {
+            limit.limiter().setRate(rate);
+        } else if (rate.isLimited()) {
+            publishRate.publish(PublishRateLimit.of("queue '" + name() + "'", rate));
+        }
+    }
+
+    /** Returns null if the queue has never had a rate limit for its producers. May be called on any loop. */
+    public @Nullable PublishRateLimit publishRate() {
+        return publishRate.get();
+    }
+
+    /** Returns its {@code max-dispatch-rate} if consumers wait for that, and otherwise 0. May be called on any loop. */
+    public long limitingDispatchRate() {
+        return parts.dispatcher.limitingRate();
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */
@@ -116,6 +141,11 @@ public final class Queue {
 
     public @Nullable ConnectionIdentity owner() {
         return parts.owner;
+    }
+
+    /** Returns this queue as a holder of resources, below the user who declared it. May be called on any loop. */
+    public Holder holder() {
+        return definition.holder();
     }
 
     public Loop loop() {
@@ -244,6 +274,8 @@ public final class Queue {
         markUsed();
         if (parts.lastValues != null) {
             parts.lastValues.scanRecovered();
+        } else {
+            parts.pager.startStoringIndex();
         }
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
@@ -265,6 +297,11 @@ public final class Queue {
     /** May be called on any loop. */
     public QueueAlarmState alarm() {
         return alarm;
+    }
+
+    /** May be called on any loop. */
+    public QueueDiskState disk() {
+        return disk;
     }
 
     /** Returns null unless this is the queue of retained messages. May be called on any loop. */
@@ -294,6 +331,9 @@ public final class Queue {
     public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
             @Nullable Producer producer) {
         assert parts.loop().isCurrent();
+        if (position >= 0 || message.chunks() != null) {
+            disk.onStored(position >= 0);
+        }
         BrokerError rejection = parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
         return rejection != null ? rejection : parts.expiryTimer.refusal();
     }
@@ -384,6 +424,12 @@ public final class Queue {
     }
 
     public void enqueueIgnoringLengthLimit(List<CommittedMessage> messages, boolean reserved) {
+        for (CommittedMessage each : messages) {
+            long location = each.location(parts.durable);
+            if (location >= 0 || (each.message() instanceof Message message && message.chunks() != null)) {
+                disk.onStored(location >= 0 && !PagedIndex.isTransient(location));
+            }
+        }
         parts.enqueueHandler.enqueuePromised(messages, reserved);
     }
 

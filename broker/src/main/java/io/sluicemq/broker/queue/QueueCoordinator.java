@@ -113,6 +113,11 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
+    public boolean isDispatchLimited() {
+        return dispatcher.limitingRate() > 0;
+    }
+
+    @Override
     public boolean isPaused() {
         return consumerOperations.isDispatchPaused();
     }
@@ -195,6 +200,12 @@ final class QueueCoordinator extends QueueState {
         if (!removed) {
             services.history().onChanged(traffic);
         }
+    }
+
+    @Override
+    public void onUncommitted(QueueConsumer consumer, int deliveries) {
+        consumer.uncommitted = deliveries;
+        dispatcher.checkUnacknowledgedLimit();
     }
 
     @Override

@@ -38,6 +38,20 @@ public final class QueueGauges {
         return queue.ready.sizeBytes();
     }
 
+    /** Returns whether the queue may exceed a ring or length limit, because its drops wait for an index block. */
+    public boolean dropsAwaitIndex() {
+        return queue.overflow.isLoadingIndex();
+    }
+
+    /** Returns the number of priority levels that have paged messages. */
+    public int pagedLevels() {
+        int count = 0;
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            count += queue.ready.hasPaged(level) ? 1 : 0;
+        }
+        return count;
+    }
+
     public int unsettled() {
         return queue.unacked.size() - queue.redeliveries.size();
     }

@@ -6,11 +6,14 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,6 +52,8 @@ public final class QueuePersistence {
         queue.loop().assertCurrent();
         assert queue.ready.size() == 0 : "a message was enqueued before recovery";
         queue.enqueueHandler.awaitsFirstConsumer = false;
+        queue.restoreClock(messages.clockOffsetMillis(queue.loop().currentTimeMillis()));
+        queue.facade.disk().onStored(true);
         queue.journaled.restore(messages);
         queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();
@@ -59,9 +64,10 @@ public final class QueuePersistence {
         for (int level = 0; level < queue.ready.levels(); level++) {
             PagedIndex index = messages.level(level);
             if (index != null) {
+                queue.pager.restore(level, index, messages.blocks(level));
                 queue.pending.onRecovered(index, messages.expiring(level));
                 queue.account().addUnreserved(index.sizeBytes(), index.size());
-                queue.pager.restore(level, index);
+
             }
         }
         for (ScheduledMessage entry : messages.scheduled()) {
@@ -77,7 +83,11 @@ public final class QueuePersistence {
                 scheduled.add(entry);
             }
         }
-        queue.scheduled.restore(scheduled);
+        List<IndexBlock> scheduledBlocks = messages.blocks(IndexSection.SCHEDULED);
+        scheduledBlocks.forEach(
+                each -> queue.account().addUnreserved(each.totals().sizeBytes(), (int) each.totals().entries()));
+        queue.scheduled.restore(scheduled, scheduledBlocks, messages.nextArrivalOrder());
+        queue.services.counters().add(Counter.INDEX_BLOCKS, messages.retainedBlocks());
         queue.services.counters().add(Counter.DELAYED_MESSAGES, queue.scheduled.size());
         queue.counters().add(Counter.READY_MESSAGES, queue.ready.size());
         queue.rates.countRecovered((long) queue.ready.size() + queue.scheduled.size());
@@ -135,7 +145,24 @@ public final class QueuePersistence {
         queue.loop().assertCurrent();
         return queue.durable && (!queue.isRemoved() || hasJournaledDeadLetters())
                 ? QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
+                        .withScheduledBlocks(queue.scheduled.index(), queue.scheduled.nextArrivalOrder())
+                        .withClock(queue.clock(), queue.pending.hasExpiring())
                 : null;
+    }
+
+    /** Returns the parts of the index that {@link #findPositions} omits, and whose {@link #move} the caller must complete. */
+    public List<StoredIndex> storedIndexes() {
+        List<StoredIndex> all = new ArrayList<>(0);
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            if (queue.ready.findPaged(level) instanceof PagedIndex index
+                    && index.stored() instanceof StoredIndex stored) {
+                all.add(stored);
+            }
+        }
+        if (queue.scheduled.index() instanceof StoredIndex scheduled) {
+            all.add(scheduled);
+        }
+        return all;
     }
 
     /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */
@@ -156,7 +183,10 @@ public final class QueuePersistence {
             queue.undeliverable.onMoved(from, to);
             moved.onMoved(from, to, share);
         });
-        queue.scheduled.move(lowest, highest, relocation, moved);
+        queue.scheduled.move(lowest, highest, relocation, (from, to, share) -> {
+            queue.pager.onMoved(from, to); // it has the recovered charges of the messages in index blocks
+            moved.onMoved(from, to, share);
+        });
         if (queue.prepared != null) {
             queue.prepared.move(relocation, moved);
         }

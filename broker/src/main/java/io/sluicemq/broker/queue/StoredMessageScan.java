@@ -13,7 +13,9 @@ import io.sluicemq.broker.capacity.TopicRing;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -49,6 +51,8 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     /** The size of the batch's messages that must be read, and of those in memory. */
     private long batchBytes;
     private long checkedBytes;
+    /** Loads the index block that the next visit needs; null if it needs none. */
+    private @Nullable Consumer<StoredIndex.ResultListener> load;
     private long failedPosition = -1;
     private long lastOrder;
     private long lastSequence;
@@ -61,7 +65,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
 
     void start() {
         queue.hasUncountedPrepared = queue.hasPrepared();
-        visits.add(() -> visitEach(queue.scheduled.all().iterator(), entry -> visit(entry, null)));
+        visits.add(() -> visitScheduled(ScheduledMessage.BEFORE_ALL));
         visits.add(this::visitUnacked);
         for (int i = 0; i < queue.ready.levels(); i++) {
             int level = i;
@@ -82,11 +86,21 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             return;
         }
         checkedBytes = 0;
-        for (int i = 0; i < BATCH && batchBytes + checkedBytes < BATCH_BYTES && !visits.isEmpty(); i++) {
+        load = null;
+        for (int i = 0; i < BATCH && load == null && batchBytes + checkedBytes < BATCH_BYTES && !visits.isEmpty();
+                i++) {
             visits.remove().run();
         }
         queue.pager.trim();
-        if (reads.isEmpty()) {
+        if (reads.isEmpty() && load != null) {
+            load.accept(loaded -> {
+                if (loaded) {
+                    runBatch();
+                } else {
+                    onDone.run(); // the failure is logged, and the remaining messages stay uncounted
+                }
+            });
+        } else if (reads.isEmpty()) {
             queue.loop().execute(this::runBatch);
         } else {
             queue.journal.read(reads.stream().mapToLong(Read::position).toArray(), reads.size(), batchBytes, this);
@@ -118,8 +132,29 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
         }
     }
 
-    private void visit(ScheduledMessage entry, @Nullable Message read) {
-        if (entry.removed) {
+    private void visitScheduled(ScheduledMessage from) {
+        if (!(queue.scheduled.index() instanceof ScheduledIndex index)) {
+            return;
+        }
+        List<ScheduledMessage> next = index.listFrom(from, BATCH);
+        if (!next.isEmpty()) {
+            visits.addFirst(() -> visitScheduled(
+                    ScheduledMessage.key(next.getLast().dueAtMillis(), next.getLast().arrivalOrder + 1)));
+            visitEach(next.iterator(), entry -> visit(entry, null));
+        } else if (index.isStoredFrom(from)) {
+            visits.addFirst(() -> visitScheduled(from));
+            load = listener -> index.loadFrom(from, listener);
+        }
+    }
+
+    private void visit(ScheduledMessage key, @Nullable Message read) {
+        ScheduledIndex index = requireNonNull(queue.scheduled.index());
+        ScheduledMessage entry = index.get(key);
+        if (entry == null) {
+            if (index.isStoredFrom(key)) {
+                visits.addFirst(() -> visit(key, read));
+                load = listener -> index.loadFrom(key, listener);
+            }
             return;
         }
         if (entry.message instanceof Message resident) {
@@ -152,6 +187,11 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             return;
         }
         if (!queue.ready.isPaged(level, sequence)) {
+            if (queue.ready.isStored(level, sequence)) {
+                PagedIndex stored = queue.ready.paged(level);
+                visits.addFirst(() -> visit(level, sequence, read));
+                load = listener -> stored.load(sequence, listener);
+            }
             return;
         }
         PagedIndex index = queue.ready.paged(level);

@@ -11,6 +11,7 @@ package io.sluicemq.broker.recovery;
  *  duplicate IDs  = 12 (u8) { id }                            recent IDs of durable messages, oldest first
  *  bodies         = 13 (u8) { entry }                         chunked bodies; see {@link io.sluicemq.store.ChunkIndex}
  *  session        = 14 (u8) session record                    a resumable session, or one of its values
+ *  kept segments  = 15 (u8) { start (i64) }                   hold index blocks of the previous checkpoint
  *  repair         = 32 (u8) record type (u8) payload          a correction by journal repair, replayed as a record
  * </pre>
  */
@@ -24,6 +25,7 @@ public final class CheckpointChunkType {
     public static final byte DUPLICATE_IDS = 12;
     public static final byte BODIES = 13;
     public static final byte SESSION = 14;
+    public static final byte KEPT_SEGMENTS = 15;
     public static final byte REPAIR = 32;
 
     private CheckpointChunkType() {}

@@ -17,16 +17,20 @@ import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.memory.MessageMemoryLimits;
+import io.sluicemq.broker.queue.checkpoint.PositionSet;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.store.JournalReplayVisitor;
+import io.sluicemq.store.RecordSource;
 import io.sluicemq.store.RecoveredChunks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -36,6 +40,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import org.agrona.collections.Long2LongHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Rebuilds the topology and queue contents from the last checkpoint and the records after it. Used by the thread that
@@ -61,6 +66,9 @@ public final class JournalReplayer implements JournalReplayVisitor {
             new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
     private final AddressSettings settings;
     private long highestQueueId;
+    /** Null for an import, which has no index blocks. */
+    private @Nullable RecordSource source;
+    private final List<Long> keptSegments = new ArrayList<>();
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
 
@@ -74,12 +82,17 @@ public final class JournalReplayer implements JournalReplayVisitor {
     }
 
     @Override
+    public void begin(RecordSource records) {
+        source = records;
+    }
+
+    @Override
     public void checkpoint(long position, ByteBuffer chunk) {
         checkpoint = position;
         decode(position, () -> {
             if (RecoveredMessages.isSection(chunk)) {
                 if (queues.get(RecoveredMessages.queueId(chunk)) instanceof RecoveredQueue queue) {
-                    queue.messages().restore(chunk, position);
+                    queue.messages().restore(chunk, position, source);
                 }
                 return;
             }
@@ -100,6 +113,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case CheckpointChunkType.MOVES -> {
                     while (chunk.hasRemaining()) {
                         moves.put(chunk.getLong(), chunk.getLong());
+                    }
+                }
+                case CheckpointChunkType.KEPT_SEGMENTS -> {
+                    while (chunk.hasRemaining()) {
+                        keptSegments.add(chunk.getLong());
                     }
                 }
                 case CheckpointChunkType.LINK -> link(BridgeRecord.decode(chunk));
@@ -127,6 +145,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     bodyHeaders.put(position, MessageRecord.headerBytes(payload));
                 }
                 case JournalRecordType.CHUNK -> chunks.onChunk(position, payload);
+                case JournalRecordType.INDEX_BLOCK ->
+                    highestQueueId = Math.max(highestQueueId, BlockContents.queueId(payload));
                 case JournalRecordType.PAGED -> paged(payload);
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
@@ -410,7 +430,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
     @Override
     public void retainLive(LiveRecords records) {
         LiveRecords live = chunks.retainingChunks(records);
+        keptSegments.forEach(live::keepForCheckpoints);
+        PositionSet moved = new PositionSet();
+        moves.forEachLong((from, _) -> moved.add(from));
         for (RecoveredQueue queue : queues.values()) {
+            queue.messages().loadChangedBlocks(checkpoint, moves::get, moved, live);
             queue.messages().finish(moves::get, !moves.isEmpty(), live::retain);
         }
     }

@@ -7,6 +7,7 @@ import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.JournalSalvage;
+import io.sluicemq.store.RecordSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -41,6 +42,11 @@ final class OrphanCollector implements JournalReplayVisitor {
     OrphanCollector(JournalSalvage salvage, JournalReplayer replayer) {
         this.salvage = salvage;
         this.replayer = replayer;
+    }
+
+    @Override
+    public void begin(RecordSource records) {
+        replayer.begin(records);
     }
 
     @Override
@@ -111,7 +117,7 @@ final class OrphanCollector implements JournalReplayVisitor {
         replayer.moved(from, to, type, payload);
     }
 
-    private static CommitRecord.Publish describe(long position, ByteBuffer payload) {
+    static CommitRecord.Publish describe(long position, ByteBuffer payload) {
         long[] ids = new long[MessageRecord.queueCount(payload)];
         Arrays.setAll(ids, i -> MessageRecord.queueId(payload, i));
         return new CommitRecord.Publish(position, payload.remaining(), MessageRecord.priority(payload),

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.SelectorTooComplexException;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
@@ -18,7 +19,7 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
     /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
     public QueueOptions optionsWith(@Nullable Function<String, @Nullable MessageFilter> filters) {
         try {
-            return QueueOptions.parse(spec, host, filters);
+            return QueueOptions.parse(spec, host, SelectorTooComplexException.ignoredBy(filters));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalArgumentException(
                     "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);

@@ -9,6 +9,9 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.checkpoint.IndexSection;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.store.JournalSalvage;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -37,6 +40,7 @@ public final class RepairPlan {
 
     private long kept;
     private long lost;
+    private boolean rebuiltIndex;
 
     private RepairPlan(JournalSalvage salvage) {
         this.salvage = salvage;
@@ -55,6 +59,7 @@ public final class RepairPlan {
             if (salvage.hasGapAfter(0)) {
                 plan.adoptOrphans(virtualHost);
             }
+            plan.rebuildIndexBlocks();
             plan.removeLost();
         } catch (UncheckedIOException e) {
             throw e.getCause();
@@ -82,10 +87,52 @@ public final class RepairPlan {
             declareNew(host, transactionQueue[0], "transactions-", "their transaction may or may not have committed");
         }
         for (CommitRecord.Publish each : orphans.inDoubt.values()) {
-            publishes.add(new CommitRecord.Publish(each.position(), each.payloadBytes(), each.priority(),
-                    each.bodyBytes(), each.publishedMillis(), Message.NO_TTL, 0, transactionQueue, null));
+            publishes.add(redirect(each, transactionQueue));
         }
         commit(publishes, new QueueUpdateRecord());
+    }
+
+    private void rebuildIndexBlocks() throws IOException {
+        JournalReplayer replayer = new JournalReplayer();
+        salvage.replay(chunks, replayer);
+        long nextQueueId = replayer.highestQueueId() + 1;
+        for (IndexRebuilder.Rebuild each : IndexRebuilder.run(salvage, replayer)) {
+            RecoveredQueue queue = each.queue;
+            IndexBlock block = each.lost.block();
+            new IndexSection(queue.id(), each.lost.level(), 0, block.position(),
+                    new BlockContents(List.of(), List.of()))
+                    .encodeWith(each.restored.stream().map(queue.messages()::rebuildEntry).toList(), chunks::add);
+            rebuiltIndex = true;
+            findings.add("REBUILT the index block at position 0x" + Long.toHexString(block.position()) + " of "
+                    + nameOf(queue) + " with "
+                    + CountFormat.format(each.restored.size(), "message")
+                    + "; acknowledged ones may be delivered again");
+            reportLost(queue, each.missing(), block.minPosition(), block.maxPosition());
+            if (!each.inDoubt.isEmpty()) {
+                long[] target = {nextQueueId++};
+                declareNew(queue.host(), target[0], "transactions-", "their transaction may or may not have committed");
+                commit(each.inDoubt.stream().map(publish -> redirect(publish, target)).toList(),
+                        new QueueUpdateRecord());
+            }
+        }
+    }
+
+    private static CommitRecord.Publish redirect(CommitRecord.Publish publish, long[] queueIds) {
+        return new CommitRecord.Publish(publish.position(), publish.payloadBytes(), publish.priority(),
+                publish.bodyBytes(),
+                publish.publishedMillis(), Message.NO_TTL, 0, queueIds, null);
+    }
+
+    private static String nameOf(RecoveredQueue queue) {
+        return "queue '" + queue.spec().name() + "' of virtual host '" + queue.host() + "'";
+    }
+
+    private void reportLost(RecoveredQueue queue, long count, long lowest, long highest) {
+        lost += count;
+        if (count > 0) {
+            findings.add("LOST " + CountFormat.format(count, "message") + " of " + nameOf(queue) + ", at position 0x"
+                    + Long.toHexString(lowest) + (lowest == highest ? "" : " to 0x" + Long.toHexString(highest)));
+        }
     }
 
     private void declareNew(String host, long id, String kind, String reason) {
@@ -106,7 +153,7 @@ public final class RepairPlan {
         QueueUpdateRecord removals = new QueueUpdateRecord();
         for (RecoveredQueue queue : replayer.queues()) {
             LongSummaryStatistics positions = new LongSummaryStatistics();
-            queue.messages().forEachPosition(position -> {
+            queue.messages().forEachPosition(Long.MAX_VALUE, position -> {
                 if (!salvage.isIntact(position) || !replayer.chunks().isIntact(position, salvage::isIntact)) {
                     removals.removed(queue.id(), position);
                     positions.accept(position);
@@ -136,16 +183,10 @@ public final class RepairPlan {
     private void report(RecoveredQueue queue, LongSummaryStatistics lostPositions) {
         long count = lostPositions.getCount();
         long intact = queue.messages().size() - count;
-        lost += count;
         kept += intact;
-        String name = "queue '" + queue.spec().name() + "' of virtual host '" + queue.host() + "'";
-        if (count > 0) {
-            findings.add("LOST " + CountFormat.format(count, "message") + " of " + name + ", at position 0x"
-                    + Long.toHexString(lostPositions.getMin())
-                    + (count == 1 ? "" : " to 0x" + Long.toHexString(lostPositions.getMax())));
-        }
+        reportLost(queue, count, lostPositions.getMin(), lostPositions.getMax());
         if (newQueues.containsKey(queue.id())) {
-            findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + name + ": "
+            findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + nameOf(queue) + ": "
                     + newQueues.get(queue.id()));
         }
     }
@@ -174,7 +215,7 @@ public final class RepairPlan {
 
     /** Whether the corruption is confined to data that is no longer needed. */
     public boolean isLossless() {
-        return lost == 0 && !salvage.hasGapAfter(0);
+        return lost == 0 && !rebuiltIndex && !salvage.hasGapAfter(0);
     }
 
     /** The totals, as one line. */

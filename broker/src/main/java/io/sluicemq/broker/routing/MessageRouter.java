@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.broker.routing.Divert.Side;
 import java.util.ArrayList;
@@ -26,6 +27,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
     private final List<Divert> path = new ArrayList<>();
 
     private @Nullable Message message;
+    private @Nullable MessageProperties properties;
     private @Nullable Map<String, @Nullable Object> decoded;
     private boolean diverted;
     private boolean filtered;
@@ -87,7 +89,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         return missingTarget;
     }
 
-    /** Returns false if the diverts of the latest message depend on more than its address. */
+    /** Returns false if the targets of the latest message depend on more than its address. */
     public boolean isCacheable() {
         return !filtered;
     }
@@ -99,7 +101,16 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
      * @throws MatchingLimitException if the work exceeds {@link MessageFilter#MAX_COST}
      */
     public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, Message routed) {
+        route(table, rules, exchange, new MessageProperties(routed), false);
+    }
+
+    /** @param useIndex whether to omit queues whose selectors cannot match the message */
+    public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, MessageProperties content,
+            boolean useIndex) {
+        Message routed = content.message();
         message = routed;
+        properties = content;
+        targets.properties = useIndex ? content : null;
         targets.publishAddress = steps == null ? routed.address() : null;
         targets.admitsLateSubscribers = routed.scope() == AddressScope.RETAINED;
         diverted = false;
@@ -117,7 +128,9 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 routeWithDiverts(table, rules.diverts(), exchange, otherKeys);
             }
         } finally {
+            filtered |= targets.usedIndex;
             message = null;
+            properties = null;
             decoded = null;
             path.clear();
         }
@@ -136,8 +149,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             endStep("", name);
         }
         if (scope.includesMulticast() && !divert(table, diverts, name, Side.TOPIC)) {
-            targets.arriveBy(name);
-            table.subscriptionsOf(name).forEach(targets::add);
+            table.routeToSubscriptions(name, targets);
             endStep(TOPIC_EXCHANGE, name);
         }
     }
@@ -214,8 +226,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 endStep(exchange.name(), key);
                 if (named != null) {
                     // As for a producer, an exchange does not take the topic's messages from its subscribers.
-                    targets.arriveBy(address);
-                    table.subscriptionsOf(address).forEach(targets::add);
+                    table.routeToSubscriptions(address, targets);
                     endStep(TOPIC_EXCHANGE, address);
                 }
             }
@@ -227,8 +238,8 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             return true;
         }
         filtered = true;
-        targets.charge(filter.cost(requireNonNull(message)));
-        return filter.matches(message);
+        targets.chargeSelector(filter.cost(requireNonNull(properties)));
+        return filter.matches(properties);
     }
 
     /** Decodes the headers only if an exchange needs them. */
@@ -242,6 +253,6 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
 
     @Override
     public @Nullable Object property(String identifier) {
-        return requireNonNull(message).format().selectorValue(message, identifier);
+        return requireNonNull(properties).get(identifier);
     }
 }

@@ -171,7 +171,19 @@ public final class RoutingTable<Q> {
 
     /** Returns the queues that subscribe to a topic, also as a virtual topic or with a wildcard, or have its key. */
     public List<Q> subscriptionsOf(String topic) {
+        return subscriptionsOf(topic, new TargetQueueSet<>());
+    }
+
+    /** Adds the {@link #subscriptionsOf} a topic to the targets of a message. */
+    void routeToSubscriptions(String topic, TargetQueueSet<Q> out) {
         TargetQueueSet<Q> found = new TargetQueueSet<>();
+        found.properties = out.properties;
+        out.arriveBy(topic);
+        subscriptionsOf(topic, found).forEach(out::add);
+        out.usedIndex |= found.usedIndex;
+    }
+
+    private List<Q> subscriptionsOf(String topic, TargetQueueSet<Q> found) {
         requireNonNull(exchange(AddressOperations.TOPIC_EXCHANGE))
                 .match(topic, List.of(), MessageHeaderSupplier.NONE, found);
         return IntStream.range(0, found.size())

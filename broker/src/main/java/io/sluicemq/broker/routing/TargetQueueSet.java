@@ -1,6 +1,7 @@
 package io.sluicemq.broker.routing;
 
 import io.sluicemq.api.message.ArrivalAddresses;
+import io.sluicemq.api.message.MessageProperties;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -20,8 +21,21 @@ public final class TargetQueueSet<Q> {
     /** The work of one index lookup or one target, relative to examining one byte. */
     static final long STEP_COST = 32;
 
+    /** Evaluating fewer selectors is cheaper than routing without the cache. */
+    private static final int MIN_INDEXED = 16;
+
     private final long maxWork;
     private long work;
+
+    /** The filters of diverts do not count against the limit, so that a large header cannot make a publish fail. */
+    private long selectorWork;
+
+    /** The message, if the queues whose selectors cannot match it may be omitted; otherwise null. */
+    @Nullable
+    MessageProperties properties;
+
+    /** Whether queues may have been omitted, so that the result applies to this message only. */
+    boolean usedIndex;
     private boolean delayed;
     private final DistinctList<Q> queues = new DistinctList<>();
     private Map<Q, List<BindingFilter>> filters = Map.of();
@@ -78,7 +92,11 @@ public final class TargetQueueSet<Q> {
 
     /** Returns the work since the last {@link #clear}. */
     public long work() {
-        return work;
+        return work + selectorWork;
+    }
+
+    void chargeSelector(long cost) {
+        selectorWork += cost;
     }
 
     void markDelayed() {
@@ -137,6 +155,9 @@ public final class TargetQueueSet<Q> {
     /** Also resets scratch state left behind if routing threw an exception. */
     public void clear() {
         work = 0;
+        selectorWork = 0;
+        properties = null;
+        usedIndex = false;
         clearTargets();
     }
 
@@ -185,6 +206,7 @@ public final class TargetQueueSet<Q> {
             candidates = new TargetQueueSet<>(maxWork);
         }
         candidates.currentAddress = currentAddress;
+        candidates.properties = properties;
         return candidates;
     }
 
@@ -194,6 +216,7 @@ public final class TargetQueueSet<Q> {
             return;
         }
         charge(candidates.work);
+        usedIndex |= candidates.usedIndex;
         if (!candidates.isEmpty()) {
             filters = new IdentityHashMap<>(filters);
         }
@@ -209,9 +232,8 @@ public final class TargetQueueSet<Q> {
     }
 
     @SuppressWarnings("unchecked") // the chunks hold only queues
-    void addAll(BindingTargets<Q> targets) {
-        charge(STEP_COST * (targets.queues().size() + targets.exchanges().size()));
-        ImmutableMultiset<Q> all = targets.queues();
+    private void addQueues(ImmutableMultiset<Q> all) {
+        charge(STEP_COST * all.size());
         for (int i = 0; i < all.chunkCount(); i++) {
             if (currentAddress == null && arrivals.isEmpty()) {
                 queues.addAll(all.chunk(i));
@@ -221,7 +243,22 @@ public final class TargetQueueSet<Q> {
                 add((Q) queue);
             }
         }
+    }
+
+    void addAll(BindingTargets<Q> targets) {
+        addQueues(targets.queues());
+        if (properties != null && targets.index().size() >= Math.max(MIN_INDEXED, targets.index().lookups())) {
+            usedIndex = true;
+            charge(STEP_COST * targets.index().lookups());
+            targets.index().forEachCandidate(properties, queue -> {
+                charge(STEP_COST);
+                add(queue);
+            });
+        } else if (!targets.indexed().isEmpty()) {
+            addQueues(targets.indexed());
+        }
         ImmutableMultiset<String> exchanges = targets.exchanges();
+        charge(STEP_COST * exchanges.size());
         for (int i = 0; i < exchanges.chunkCount(); i++) {
             for (Object name : exchanges.chunk(i)) {
                 reach((String) name);

@@ -49,14 +49,20 @@ record TopicBindingIndex<Q>(TopicTrieNode<Q> root) implements BindingIndex<Q> {
         return new TopicBindingIndex<>(child);
     }
 
-    /** Splits a pattern into words, collapsing consecutive {@code #}. */
+    /**
+     * Splits a pattern into words. A run of wildcards becomes its stars and at most one final {@code #}, which is
+     * equivalent, because the matcher visits each {@code #} again for every later word.
+     */
     private static List<String> patternOf(String key) {
         List<String> words = new ArrayList<>();
         if (key.isEmpty()) {
             return words;
         }
         for (String word : key.split("\\.", -1)) {
-            if (!(word.equals("#") && !words.isEmpty() && words.getLast().equals("#"))) {
+            boolean followsHash = !words.isEmpty() && words.getLast().equals("#");
+            if (followsHash && word.equals("*")) {
+                words.add(words.size() - 1, word);
+            } else if (!followsHash || !word.equals("#")) {
                 words.add(word);
             }
         }

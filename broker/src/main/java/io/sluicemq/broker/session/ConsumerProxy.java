@@ -28,6 +28,10 @@ final class ConsumerProxy implements ConsumerHandle {
         this.target = target;
     }
 
+    Queue queue() {
+        return proxy.queue();
+    }
+
     ConsumerSpec spec() {
         return consumer.spec();
     }

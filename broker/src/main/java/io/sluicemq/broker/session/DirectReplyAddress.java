@@ -7,6 +7,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.PresettledDelivery;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Bound;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.UnsentDeliveries;
 
@@ -64,6 +65,9 @@ final class DirectReplyAddress implements ReplyAddress {
         if (target == null || target.unwrittenBytes >= WINDOW_BYTES
                 || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES) {
             registry.context.counters.increment(Counter.DROPPED_REPLIES);
+            if (target != null) {
+                Bound.DIRECT_REPLIES.reached(target.session, 1);
+            }
             return;
         }
         if (message.chunks() instanceof ChunkedBody body && body.heapBytes() == 0 && body.retain()) {

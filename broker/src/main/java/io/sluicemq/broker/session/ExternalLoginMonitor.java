@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
 final class ExternalLoginMonitor {
 
     /** Timers use the monotonic clock, so a long one would miss an adjustment of the wall clock. */
-    private static final long MAX_DELAY_MILLIS = TimeUnit.MINUTES.toMillis(10);
+    private static final long MAX_DELAY_MILLIS = TimeUnit.MINUTES.toMillis(1);
 
     private final ServerSession session;
     private final ExternalLogin login;

@@ -5,8 +5,11 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.matching.SlicedEvaluation;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
@@ -39,10 +42,19 @@ final class LengthReservation {
                 callback.onFailure(error);
             }
         });
-        session.producers().routeFor(message).forMessage(message, session.clientId()).queues().stream()
-                .filter(queue -> queue.options().rejectsOverflow())
-                .forEach(queue -> request(queue, all));
-        all.seal();
+        RoutingResult route = session.producers().routeFor(message);
+        MessageProperties properties = new MessageProperties(message);
+        Runnable requestAll = () -> {
+            route.forMessage(properties, session.clientId()).queues().stream()
+                    .filter(queue -> queue.options().rejectsOverflow())
+                    .forEach(queue -> request(queue, all));
+            all.seal();
+        };
+        if (route.filterCost(properties) > SlicedEvaluation.MAX_IMMEDIATE_COST) {
+            new SlicedEvaluation(properties, route.selectors()).start(session.context().matching, requestAll);
+        } else {
+            requestAll.run();
+        }
     }
 
     private void request(Queue queue, Completion completion) {

@@ -16,7 +16,7 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.base.resource.Resource;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
@@ -87,7 +87,7 @@ final class ManagementRequests {
     void chargeIfClosed() {
         if (session.isClosed()) {
             long bytes = pending.stream().mapToLong(each -> each.message.memoryBytes()).sum();
-            session.host().shares().of(Budget.CONNECTIONS).acquire(bytes - bytesAfterClose);
+            session.share(Resource.CONNECTION_MEMORY).acquire(bytes - bytesAfterClose);
             bytesAfterClose = bytes;
         }
     }

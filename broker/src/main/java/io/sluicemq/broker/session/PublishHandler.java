@@ -46,6 +46,7 @@ final class PublishHandler {
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
+    private final SessionProducers session;
     private final RoutingView host;
     private final SessionAlarmState alarm;
     private final AdmissionController admission;
@@ -60,6 +61,7 @@ final class PublishHandler {
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
+        this.session = session;
         this.host = session.host();
         this.alarm = session.alarm();
         this.admission = session.admission();
@@ -143,10 +145,10 @@ final class PublishHandler {
         RoutingResult route = publish.route();
         MulticastAccounts multicast = publish.multicast();
         credit.onRouted(route);
-        if (mustFollow(publish)) {
+        if (mustFollow(publish) || (context.alarms.hasDiskShareAlarm() && blockingAlarm(publish) != null)) {
             credit.spendBlocked();
-        } else if (multicast != null && !multicast.copies().isEmpty()) {
-            credit.spendUnreserved(); // credit covers one topic
+        } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(publish)) {
+            credit.spendUnreserved(); // credit covers one topic, and no rate limit
         } else {
             boolean[] reserved = credit.spend(message.sizeBytes(), route, multicast == null ? null : multicast.own());
             if (reserved != null) {
@@ -163,7 +165,8 @@ final class PublishHandler {
     /** Stores a publish that needs no admission request: its route is unlimited, or one queue with free capacity. */
     private boolean tryAtOnce(RoutedPublish publish) {
         RoutingResult route = publish.route();
-        if (publish.multicast() != null || blockingAlarm(publish) != null || mustFollow(publish)) {
+        if (publish.multicast() != null || blockingAlarm(publish) != null || mustFollow(publish)
+                || hasRateLimit(publish)) {
             return false;
         }
         if (!route.isLimited()) {
@@ -186,11 +189,22 @@ final class PublishHandler {
         return Objects.requireNonNullElse(publish.producer(), this);
     }
 
+    private boolean hasRateLimit(RoutedPublish publish) {
+        return admission.rateLimitsOf(publish.message(), publish.route()) != null;
+    }
+
     private boolean mustFollow(RoutedPublish publish) {
         return !admission.isIdle() && admission.mustFollow(orderScope(publish), publish.orderKeys());
     }
 
     private @Nullable BlockedReason blockingAlarm(RoutedPublish publish) {
+        // Clients must be able to delete or replace the retained messages that hold the space.
+        if (context.alarms.hasDiskShareAlarm() && !context.alarms.hasMemoryAlarm()
+                && publish.route().retained() instanceof RetainedTopics topics
+                && topics.mayExceedLimit(publish.message().routingKey(), publish.message(),
+                        publish.route().size() > 1)) {
+            return null;
+        }
         return alarm.blockPublish(publish.producer(), publish.route(), publish.message().durable());
     }
 
@@ -276,7 +290,7 @@ final class PublishHandler {
     }
 
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
-        if (publish.route().mustWaitForJournal(context.journalBackpressure, publish.message().durable())) {
+        if (publish.route().mustWaitForJournal(context.journalBackpressure, session, publish.message().durable())) {
             awaitJournal(publish, reserved);
         } else if (!publish.isJournaled()) {
             enqueue(publish, reserved, BrokerJournal.NONE, 0);
@@ -318,7 +332,7 @@ final class PublishHandler {
             current.route().share(publish.message(), publish.route().size(), context.memory);
             enqueue(current, reserved, position, share);
             publish.endStep(context.loop);
-        }, publish.route().queues());
+        }, publish.route().queues(), session, publish.isJournaled());
     }
 
     private void chargeInput(Message message) {

@@ -11,7 +11,8 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.MulticastAccounts;
@@ -21,8 +22,8 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -56,6 +57,7 @@ final class PublishSpool {
     private static final int DESTINATION_BYTES = 256;
     private static final int TARGET_BYTES = 16;
     private static final int BATCH_BYTES = 64 << 10;
+    private static final int FREE_DISK_DIVISOR = 8;
     private static final int MAX_SUBMITTED = 256;
     private static final int CONNECTIONS_PER_ALLOWANCE = 16;
 
@@ -88,12 +90,29 @@ final class PublishSpool {
 
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
-        return !context.alarms.hasDiskAlarm()
-                && diskBytes + bytes <= allowance().limit() / CONNECTIONS_PER_ALLOWANCE;
+        return !context.alarms.hasDiskAlarm() && fitsOnDisk(bytes)
+                && diskBytes + bytes <= allowance().ledger().capacity() / CONNECTIONS_PER_ALLOWANCE;
     }
 
-    private SharedBudget.Share allowance() {
-        return session.host().shares().of(Budget.BLOCKED_PUBLISHES);
+    private Share allowance() {
+        return session.share(Resource.BLOCKED_PUBLISH_DISK);
+    }
+
+    /** Whether less than an eighth of the allowance remains. */
+    boolean isAllowanceLow() {
+        return diskBytes > 0 && !hasCapacity(diskBytes / 7);
+    }
+
+    /** Blocked publishes must take neither the space that is left for others, nor a multiple of their tenant's limit. */
+    private boolean fitsOnDisk(long bytes) {
+        long maxBytes = context.disk.freeBytes() / FREE_DISK_DIVISOR;
+        if (session.host().account() instanceof CapacityAccount tenant
+                && tenant.limits().maxWaitingBytes() != AddressLimits.NONE) {
+            maxBytes = Math.min(maxBytes, tenant.limits().maxWaitingBytes());
+        }
+        // Half of the remainder, so that the next connection finds some too.
+        return !session.disk.isLimited()
+                && session.host().share(Resource.BLOCKED_PUBLISH_DISK).used() + diskBytes + bytes <= maxBytes;
     }
 
     /** Whether a publish must follow a spooled one. */
@@ -110,7 +129,7 @@ final class PublishSpool {
         Message message = publish.message();
         Producer producer = requireNonNull(publish.producer());
         if (message.memoryBytes() < message.sizeBytes()) {
-            return allowance().maxBytes() > 0; // its body is in the journal already
+            return allowance().maxLimit() > 0; // its body is in the journal already
         }
         long maxBytes = context.memory.input().isTight()
                 ? 0
@@ -201,10 +220,13 @@ final class PublishSpool {
      */
     private void rejectExcess() {
         MemoryBudget budget = context.memory.budget();
-        if (excessBytes > 0 && context.alarms.hasDiskAlarm() && context.journal()
-                .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())) {
+        boolean deadlocked = context.alarms.hasDiskAlarm()
+                ? context.journal()
+                        .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())
+                : session.disk.mustDiscard();
+        if (excessBytes > 0 && deadlocked) {
             BrokerError error = new BrokerError.Unavailable(
-                    "cannot keep the blocked message: " + context.journal().state().reason());
+                    "cannot keep the blocked message: " + context.alarms.diskReason());
             allLanes().forEach(lane -> lane.rejectExcess(error));
         }
     }
@@ -215,7 +237,7 @@ final class PublishSpool {
             allowance().acquire(bytes);
             return true;
         }
-        return allowance().tryAcquire(bytes, 0);
+        return allowance().tryAcquire(bytes);
     }
 
     /** Moves the publishes that wait for a full batch to the journal. */
@@ -258,7 +280,7 @@ final class PublishSpool {
 
     void onAlarmChanged() {
         onWriteChanged(0);
-        if (excessBytes > 0 && context.alarms.hasDiskAlarm()) {
+        if (excessBytes > 0 && context.alarms.hasAnyDiskAlarm()) {
             context.loop.execute(this::rejectExcess);
         }
     }

@@ -3,6 +3,7 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.ServiceNames;
@@ -54,9 +55,15 @@ final class RouteCache {
         this.router = router;
     }
 
-    /** Returns a {@link RoutingResult} or a refusal. A null authorizer skips the permission check. */
-    PublishResult find(
-            RoutingTable<QueueProxy> table, RoutingRules rules, Message message, @Nullable Authorizer authorizer) {
+    /**
+     * Returns a {@link RoutingResult} or a refusal.
+     *
+     * @param useIndex whether the route may omit queues whose selectors cannot match the message
+     * @param authorizer null to skip the permission check
+     */
+    PublishResult find(RoutingTable<QueueProxy> table, RoutingRules rules, MessageProperties properties,
+            boolean useIndex, @Nullable Authorizer authorizer) {
+        Message message = properties.message();
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         if (!plain && message.exceedsKeyLimit()) {
             return PublishRefusal.MATCHING_LIMIT;
@@ -102,7 +109,7 @@ final class RouteCache {
         TargetQueueSet<QueueProxy> routes = router.targets();
         RoutingResult route;
         try {
-            router.route(table, rules, exchange, message);
+            router.route(table, rules, exchange, properties, useIndex);
             if (router.missingTarget() != null) {
                 return PublishRefusal.NO_DIVERT_TARGET;
             }
@@ -113,15 +120,17 @@ final class RouteCache {
             onWork.accept(routes.work());
             routes.clear();
         }
-        if (entry != null && stamp != null && router.isCacheable()
-                && route.size() <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
+        if (entry != null && useIndex) {
+            // An entry without a route still saves the permission check.
+            boolean cacheable = stamp != null && router.isCacheable()
+                    && route.size() <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS;
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
             entry.scope = message.scope();
-            entry.version = table.version();
-            entry.stamp = router.isDiverted() ? null : stamp;
+            entry.version = cacheable ? table.version() : null;
+            entry.stamp = cacheable && !router.isDiverted() ? stamp : null;
             entry.rules = rules;
-            entry.route = route;
+            entry.route = cacheable ? route : RoutingResult.EMPTY;
             entry.allowedBy = allowedBy;
         }
         return route;

@@ -78,7 +78,9 @@ record RoutedPublish(
         }
         Set<CapacityAccount> blocking = Stream.concat(
                 PublishDeferrer.accounts(route, multicast).filter(account -> account.blocks(message.sizeBytes())),
-                route.queues().stream().filter(queue -> queue.alarm().blocksProducers()).map(Queue::account))
+                route.queues().stream()
+                        .filter(queue -> queue.alarm().blocksProducers() || queue.disk().blocks(message.durable()))
+                        .map(Queue::account))
                 .collect(Collectors.toUnmodifiableSet());
         return blocking.isEmpty() ? new Object[] {message.routingKey()} : new Object[] {message.routingKey(), blocking};
     }

@@ -21,7 +21,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.vhost.ClientSession;
 import io.sluicemq.broker.vhost.ClientSessionRegistry;
@@ -151,10 +150,7 @@ final class ServerResumableSession implements ResumableSession {
         if (state.hasCapacityFor(name)) {
             return null;
         }
-        long limit = host.shares().of(Budget.TOPOLOGY).limit();
-        context.metrics.limitExceeded(
-                "session state of " + session.description() + " over limits.topology-memory of " + limit + " bytes");
-        return new BrokerError.LimitReached("bytes of topology memory", session.clientId(), host.name(), limit);
+        return context.metrics.overloaded(state.memory, "session state of " + session.description());
     }
 
     @Override

@@ -26,9 +26,12 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.address.SessionAddressOperations;
-import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
 import io.sluicemq.broker.bridge.BridgeSession;
 import io.sluicemq.broker.bridge.SessionBridgeOperations;
@@ -36,7 +39,6 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -71,6 +73,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     private final LoopContext context;
     private final SessionRegistry registry;
     private final SessionBudget budget;
+    private final LoopTimeScheduler.Meter loopTime;
     /** Queues that are deleted when this session closes. */
     private final Set<QueueProxy> ownedQueues = new LinkedHashSet<>();
 
@@ -103,6 +106,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.context = registry.context;
         this.registry = registry;
         this.budget = budget;
+        this.loopTime = context.time.open(host.holder().user(spec.user().name()));
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics.protocol(spec.protocol());
         this.connectedMillis = context.loop.currentTimeMillis();
@@ -113,7 +117,17 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.consumers = new SessionConsumers(this, registry, budget, authorizer, protocol);
         this.addresses = new SessionAddressOperations(
                 this, this, host, authorizer::permissions,
-                (exchange, key) -> producers.routeFor(RouteProbe.of(exchange, key)).targets());
+                (exchange, key) -> producers.routeOfAddress(exchange, key).targets());
+    }
+
+    @Override
+    public Holder holder() {
+        return budget.holder();
+    }
+
+    /** Returns this connection's share of a part of the heap. */
+    Share share(Resource resource) {
+        return context.memory.budget().of(resource).share(holder());
     }
 
     @Override
@@ -124,6 +138,11 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     @Override
     public long connectionId() {
         return connectionId;
+    }
+
+    @Override
+    public LoopTimeScheduler.Meter loopTime() {
+        return loopTime;
     }
 
     @Override
@@ -231,12 +250,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public BodyStore bodies() {
-        return context.bodies.forConnection(producers.input());
+        return context.bodies.forConnection(producers.input(), producers.disk);
     }
 
     @Override
     public ConversionStore conversions() {
-        return context.bodies.conversions(host.shares().of(Budget.CONVERSIONS));
+        return context.bodies.conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
     }
 
     @Override
@@ -352,6 +371,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             links.close();
         }
         budget.close();
+        loopTime.close();
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         producers.close();
         consumers.closeReplyAddresses();

@@ -12,6 +12,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.transaction.SessionTransactions;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +37,7 @@ final class SessionAlarmState {
     private final SessionListener listener;
     private final SessionSpec spec;
     private final ConnectionIdentity client;
+    private final SessionProducers producers;
     /** The route of the publish that blocked the session, or else of its latest one. */
     private RoutingResult route = RoutingResult.EMPTY;
     /** Whether that publish was persistent and arrived during a disk alarm. */
@@ -51,14 +53,17 @@ final class SessionAlarmState {
     private boolean closed;
     private final OneShotTimer transactionTimeout;
 
-    SessionAlarmState(LoopContext context, SessionSpec spec, ConnectionIdentity client) {
+    SessionAlarmState(LoopContext context, SessionSpec spec, ConnectionIdentity client, SessionProducers producers) {
         this.context = context;
         this.alarms = context.alarms;
         this.listener = spec.listener();
         this.spec = spec;
         this.client = client;
+        this.producers = producers;
         this.transactionTimeout = new OneShotTimer(context.loop);
-        this.transactions = new SessionTransactions(context, this::refreshLater);
+        this.transactions =
+                new SessionTransactions(context, Objects.requireNonNull(client.holder()), producers.disk,
+                        this::refreshLater);
     }
 
     boolean isBlocked() {
@@ -94,7 +99,7 @@ final class SessionAlarmState {
             return;
         }
         route = target;
-        needsDisk = persistent && alarms.hasDiskAlarm();
+        needsDisk = persistent && alarms.hasAnyDiskAlarm();
         if (alarms.isActive()) {
             publishBlocked = reason(route, needsDisk) != null;
             if (publishBlocked) {
@@ -105,11 +110,19 @@ final class SessionAlarmState {
         }
     }
 
+    private boolean exceedsDiskShare(RoutingResult target, boolean persistent) {
+        return alarms.hasDiskShareAlarm()
+                && (target.exceedsDiskShare(persistent) || (producers.disk.mustDiscard() && transactions.count() > 0));
+    }
+
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
     private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
         if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || target.isJournaled(persistent)
-                || target.mustWaitForJournal(context.journalBackpressure, false))) {
+                || target.mustWaitForJournal(context.journalBackpressure, producers, false))) {
             return alarms.reason();
+        }
+        if (exceedsDiskShare(target, persistent)) {
+            return ResourceAlarmMonitor.DISK_SHARE_REASON;
         }
         return alarms.hasMemoryAlarm() && (alarms.blocksAllProducers() || target.exceedsMemoryShare())
                 ? alarms.memoryReason()
@@ -117,27 +130,42 @@ final class SessionAlarmState {
     }
 
     /**
-     * Returns the alarm for which a publish must wait, or null. A producer with credit has waited for its credit instead.
-     * Without a producer, there is no client that waiting would slow down.
+     * Returns the alarm for which a publish must wait, or null. A producer with credit has waited for its credit instead,
+     * except that the credit of many producers could exceed a small disk. Without a producer, there is no client that
+     * waiting would slow down.
      */
     @Nullable
     BlockedReason blockPublish(@Nullable Producer producer, RoutingResult target, boolean persistent) {
-        return producer == null || producer.credit() != null ? null : block(target, persistent);
+        return producer == null || (producer.credit() != null && !exceedsDiskShare(target, persistent))
+                ? null
+                : block(target, persistent);
     }
 
     /** Returns the alarm for which a request must wait, or null. */
     @Nullable
     BlockedReason block(RoutingResult target, boolean persistent) {
         if (!(alarmFor(target, persistent) instanceof String reason) || target.size() == 0 || closed
-                || listener.requestsTimeOut()) {
+                || (listener.requestsTimeOut() && !exceedsDiskShareOfUser(target, persistent))) {
             return null;
         }
-        if (context.memory.isMostlyParked() && !alarms.hasDiskAlarm() && !target.exceedsMemoryShare()) {
+        if (context.memory.isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
+                && !target.exceedsMemoryShare()) {
             return null; // parked publishes would wait for their own memory, which only a queue can page out
         }
         track(target, persistent);
         return new BlockedReason("", spec.virtualHost(), reason,
                 target.prefersPause() ? UncooperativeProducerAction.PAUSE : UncooperativeProducerAction.REJECT);
+    }
+
+    /** A client whose requests time out is stopped by its credit. This is the limit for one that ignores it. */
+    private boolean exceedsDiskShareOfUser(RoutingResult target, boolean persistent) {
+        return exceedsDiskShare(target, persistent)
+                && target.queues().stream().anyMatch(queue -> queue.disk().isUserLimited());
+    }
+
+    /** Returns whether an alarm withholds credit for this route, whose messages may be persistent. */
+    boolean limitsCredit(RoutingResult target) {
+        return limitsInput(target, exceedsDiskShare(target, true));
     }
 
     /** Returns whether an alarm limits further input for this route, and if so notifies the listener. */

@@ -6,16 +6,16 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Charges a session's state to connection memory, and its routing to the loop's matching work.
  *
- * <p>As its virtual host's share fills, the large holders are refused first (at seven eighths), then new connections
- * (at fifteen sixteenths). A client that leaks consumers or connections thus leaves capacity for the others.
+ * <p>The connection is the holder, so one that leaks consumers is refused before the other connections of its user.
  */
 @LoopOwned
 final class SessionBudget implements ConnectionMemory {
@@ -24,7 +24,6 @@ final class SessionBudget implements ConnectionMemory {
 
     private static final long CONNECTION_BYTES = 6144;
     private static final long CONSUMER_BYTES = 512;
-    private static final long SMALL_HOLDER_BYTES = 64 * 1024;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
@@ -32,12 +31,17 @@ final class SessionBudget implements ConnectionMemory {
     private long usedBytes;
     private long fanOutCost;
     private boolean yielding;
+    private int yields;
     private boolean closed;
 
-    SessionBudget(SessionRegistry registry, SessionSpec spec, Share memory) {
+    SessionBudget(SessionRegistry registry, SessionSpec spec, Share hostMemory) {
         this.registry = registry;
         this.spec = spec;
-        this.memory = memory;
+        this.memory = hostMemory.user(spec.user().id()).connection(spec.name());
+    }
+
+    Holder holder() {
+        return memory.holder();
     }
 
     static long bytesOf(ConsumerSpec consumer) {
@@ -45,12 +49,17 @@ final class SessionBudget implements ConnectionMemory {
                 + HeapSizeEstimator.ofValue(consumer.arguments()) + HeapSizeEstimator.ofSelector(consumer.filter());
     }
 
-    /** Charges the connection itself; returns the error, or null. An operator's action is never refused. */
+    /**
+     * Charges the connection itself; returns the error, or null. An operator's action is never refused. New connections
+     * stop at the user's limit, which leaves the capacity up to its ceiling for the consumers of those that exist.
+     */
     @Nullable
     BrokerError open() {
-        return spec.listener() instanceof ServerSession.AdminListener
-                ? null
-                : reserve(CONNECTION_BYTES, memory.limit() / 16);
+        if (spec.listener() instanceof ServerSession.AdminListener) {
+            return null;
+        }
+        Share user = memory.parent();
+        return user.fits(CONNECTION_BYTES) ? reserve(CONNECTION_BYTES) : refuse(user);
     }
 
     /** Charges the client's properties, which the size of a handshake frame bounds. */
@@ -60,16 +69,15 @@ final class SessionBudget implements ConnectionMemory {
 
     @Override
     public @Nullable BrokerError reserve(long bytes) {
-        return reserve(bytes, usedBytes + bytes <= SMALL_HOLDER_BYTES ? 0 : memory.limit() / 8);
-    }
-
-    private @Nullable BrokerError reserve(long bytes, long headroom) {
-        if (closed || memory.tryAcquire(bytes, headroom)) {
+        if (closed || memory.tryAcquire(bytes)) {
             usedBytes += bytes;
             return null;
         }
-        return registry.limitReached("bytes of connection memory", spec.user().name(), spec.virtualHost(),
-                memory.limit(), spec.name() + ", which holds " + usedBytes + " bytes,");
+        return refuse(memory);
+    }
+
+    private BrokerError refuse(Share exhausted) {
+        return registry.context.metrics.overloaded(exhausted, "request by " + spec.name());
     }
 
     @Override
@@ -86,11 +94,24 @@ final class SessionBudget implements ConnectionMemory {
             return;
         }
         yielding = true;
-        spec.listener().onYield(true);
+        beginYield();
         registry.context.matching.defer(cost, () -> {
             yielding = false;
-            spec.listener().onYield(false);
+            endYield();
         });
+    }
+
+    /** Pauses the connection's input until the corresponding {@link #endYield}. */
+    void beginYield() {
+        if (yields++ == 0) {
+            spec.listener().onYield(true);
+        }
+    }
+
+    void endYield() {
+        if (--yields == 0) {
+            spec.listener().onYield(false);
+        }
     }
 
     /** Charges a publish to several queues, whose work the size of a socket read does not bound. */

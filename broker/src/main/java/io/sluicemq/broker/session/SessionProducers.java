@@ -6,10 +6,13 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -22,23 +25,29 @@ import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
+import io.sluicemq.broker.admission.SessionRateLimits;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.bridge.BridgeSession;
+import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.memory.HostShares;
+import io.sluicemq.broker.matching.SlicedEvaluation;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -49,10 +58,11 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Holder {
+        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
+    final ConnectionDiskState disk;
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopContext context;
@@ -60,6 +70,7 @@ public final class SessionProducers
     private final SessionBudget budget;
     private final Authorizer authorizer;
     private final RouteCache routeCache;
+    private final PendingRoutes pendingRoutes;
     private final AdmissionController admission;
     private final PublishHandler publisher;
     private final SessionAlarmState alarm;
@@ -79,13 +90,18 @@ public final class SessionProducers
         this.budget = budget;
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router, budget::chargeWork);
+        this.pendingRoutes = new PendingRoutes(context, budget);
         this.listener = spec.listener();
-        this.input = context.memory.input().open(host.name(), this);
+        this.input = context.memory.input().open(host.holder().user(spec.user().id()), this);
         this.admission = new AdmissionController(
                 host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
-        this.alarm = new SessionAlarmState(context, spec, session);
+        admission.limitRatesWith(new SessionRateLimits(context, host, host.addressRates(), host.publishRate(), spec));
+        this.disk = new ConnectionDiskState(session.holder(),
+                () -> blockedJournalBytes() + transactions().journalBytes());
+        this.alarm = new SessionAlarmState(context, spec, session, this);
         this.publisher = new PublishHandler(this, context, registry.spoolReader);
+        context.disk.add(disk);
     }
 
     @Override
@@ -99,8 +115,8 @@ public final class SessionProducers
     }
 
     @Override
-    public HostShares shares() {
-        return host.shares();
+    public Share share(Resource resource) {
+        return session.share(resource);
     }
 
     @Override
@@ -143,8 +159,13 @@ public final class SessionProducers
     }
 
     @Override
-    public boolean canParkOnDisk() {
-        return publisher.spool.hasCapacity(BodyStore.THRESHOLD_BYTES);
+    public boolean canParkOnDisk(long bodyBytes) {
+        return publisher.spool.hasCapacity(Math.max(bodyBytes, BodyStore.THRESHOLD_BYTES));
+    }
+
+    @Override
+    public boolean isDiskAllowanceLow() {
+        return publisher.spool.isAllowanceLow();
     }
 
     @Override
@@ -170,7 +191,7 @@ public final class SessionProducers
 
     @Override
     public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
-        return alarm.limitsInput(routeFor(RouteProbe.of(exchange, routingKey)), persistent);
+        return alarm.limitsInput(routeOfAddress(exchange, routingKey), persistent);
     }
 
     @Override
@@ -180,7 +201,7 @@ public final class SessionProducers
 
     @Override
     public boolean isBlockedByAlarm(RoutingResult route) {
-        return alarm.limitsInput(route, false);
+        return alarm.limitsCredit(route);
     }
 
     @Override
@@ -227,6 +248,10 @@ public final class SessionProducers
             return PublishResult.DIRECT_REPLY;
         }
         PublishResult result = route(message);
+        if (result instanceof PendingPublishResult pending) {
+            publishWhenRouted(message, pending, completion, producer);
+            return result;
+        }
         if (!(result instanceof RoutingResult route)) {
             CreditReservation.spendUnreserved(producer);
             if (result == PublishResult.REQUEST) {
@@ -234,6 +259,29 @@ public final class SessionProducers
             }
             return result;
         }
+        publisher.publish(onRouted(message, route, completion, producer));
+        return result;
+    }
+
+    private void publishWhenRouted(
+            Message message, PendingPublishResult pending, @Nullable Completion completion,
+            @Nullable Producer producer) {
+        if (completion != null) {
+            completion.addPending();
+        }
+        pending.whenKnown(known -> {
+            if (known instanceof RoutingResult route) {
+                RoutedPublish publish = onRouted(message, route, completion, producer);
+                publisher.publish(publish);
+                publish.endStep(context.loop);
+            } else {
+                publisher.onDropped(completion);
+            }
+        });
+    }
+
+    private RoutedPublish onRouted(
+            Message message, RoutingResult route, @Nullable Completion completion, @Nullable Producer producer) {
         context.counters.increment(Counter.PUBLISHED);
         if (completion != null) {
             completion.trackWith(context.metrics.confirmMetrics);
@@ -241,8 +289,10 @@ public final class SessionProducers
         if (producer != null) {
             producer.onRouted(route.size());
         }
-        publisher.publish(new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer));
-        return result;
+        if (message.scope() == AddressScope.RETAINED) {
+            message.retainedBy(session.principal().id());
+        }
+        return new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer);
     }
 
     private void submitRequest(Message message, @Nullable Completion completion, @Nullable Producer producer) {
@@ -287,7 +337,8 @@ public final class SessionProducers
 
     @Override
     public PublishResult route(Message message) {
-        PublishResult result = routeCache.find(host.table(), host.rules(), message, authorizer);
+        MessageProperties properties = new MessageProperties(message);
+        PublishResult result = routeCache.find(host.table(), host.rules(), properties, true, authorizer);
         if (result == PublishRefusal.NO_ACCESS && isReply(message)) {
             // The requester is not on this broker, which is no fault of the replier.
             result = message.exchange().isEmpty() ? RoutingResult.EMPTY : PublishRefusal.NO_EXCHANGE;
@@ -317,15 +368,31 @@ public final class SessionProducers
         if (route.isDelayed() && message.notBeforeMillis() == 0) {
             message.delay(context.loop.currentTimeMillis(), delayMillis(message.headers().get("x-delay")));
         }
-        if (route.isSelective()) {
-            budget.chargeWork(route.filterCost(message));
-            route = route.forMessage(message, session.clientId());
+        if (route.size() == 0 || tryEvaluateNow(route.isSelective() ? route.filterCost(properties) : 0)) {
+            return completeRoute(message,
+                    route.isSelective() ? route.forMessage(properties, session.clientId()) : route);
         }
+        return pendingRoutes.add(message, List.of(new SlicedEvaluation(properties, route.selectors())),
+                () -> completeRoute(message, route.forMessage(properties, session.clientId())
+                        .plus(host.lateSubscribers(message, route.targets()))));
+    }
+
+    /** Charges the selectors of a message, or returns false. An operator's request needs the result at once. */
+    private boolean tryEvaluateNow(long cost) {
+        boolean mayWait = !isAdmin() || listener instanceof WillPublisher;
+        if (!pendingRoutes.isEmpty() || (cost > SlicedEvaluation.MAX_IMMEDIATE_COST && mayWait)) {
+            return false;
+        }
+        budget.chargeWork(cost);
+        return true;
+    }
+
+    private RoutingResult completeRoute(Message message, RoutingResult route) {
         if (route.persistsAll()) {
             message.makeDurable();
         }
         if (route.size() > 0 && message.duplicateId() != null) {
-            publisher.duplicates.scope(message, route);
+            publisher.duplicates.scope(message, route, session.user());
         }
         if (route.size() == 0 && message.durable() && countsUnrouted) {
             context.metrics.onUnrouted(host.name(), message);
@@ -338,22 +405,41 @@ public final class SessionProducers
 
     @Override
     public PublishResult routeAll(List<Message> copies) {
-        PublishResult all = PublishRefusal.NO_ACCESS;
-        Map<Long, String> arrivals = new HashMap<>();
+        PublishResult refusal = PublishRefusal.NO_ACCESS;
+        Map<MessageProperties, RoutingResult> routes = new LinkedHashMap<>();
+        long cost = 0;
         for (Message copy : copies) {
-            PublishResult result = routeCache.find(host.table(), host.rules(), copy, authorizer);
+            MessageProperties properties = new MessageProperties(copy);
+            PublishResult result = routeCache.find(host.table(), host.rules(), properties, true, authorizer);
             if (result instanceof RoutingResult route) {
-                budget.chargeWork(route.filterCost(copy));
-                RoutingResult matching = route.forMessage(copy, session.clientId());
-                matching.queues().forEach(queue -> arrivals.putIfAbsent(queue.id(), copy.arrivalAddress(queue.id())));
-                all = all instanceof RoutingResult earlier ? earlier.union(matching) : matching;
+                routes.put(properties, route);
+                cost += route.filterCost(properties);
             } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
                 return result;
-            } else if (all == PublishRefusal.NO_ACCESS) {
-                all = result;
+            } else if (refusal == PublishRefusal.NO_ACCESS) {
+                refusal = result;
             }
         }
-        copies.getFirst().arrivals(arrivals.isEmpty() ? null : ArrivalAddresses.of(arrivals, null));
+        if (routes.isEmpty()) {
+            return refusal;
+        } else if (tryEvaluateNow(cost)) {
+            return union(copies.getFirst(), routes);
+        }
+        List<SlicedEvaluation> evaluations = new ArrayList<>();
+        routes.forEach((properties, route) -> evaluations.add(new SlicedEvaluation(properties, route.selectors())));
+        return pendingRoutes.add(copies.getFirst(), evaluations, () -> union(copies.getFirst(), routes));
+    }
+
+    private RoutingResult union(Message message, Map<MessageProperties, RoutingResult> routesOfCopies) {
+        RoutingResult all = RoutingResult.EMPTY;
+        Map<Long, String> arrivals = new HashMap<>();
+        for (var each : routesOfCopies.entrySet()) {
+            Message copy = each.getKey().message();
+            RoutingResult matching = each.getValue().forMessage(each.getKey(), session.clientId());
+            matching.queues().forEach(queue -> arrivals.putIfAbsent(queue.id(), copy.arrivalAddress(queue.id())));
+            all = all.union(matching);
+        }
+        message.arrivals(arrivals.isEmpty() ? null : ArrivalAddresses.of(arrivals, null));
         return all;
     }
 
@@ -369,9 +455,18 @@ public final class SessionProducers
 
     @Override
     public RoutingResult routeFor(Message example) {
-        return routeCache.find(host.table(), host.rules(), example, null) instanceof RoutingResult route
-                ? route
-                : RoutingResult.EMPTY;
+        return lookUp(example, true);
+    }
+
+    /** Returns the queues of an exchange and a key, whatever their selectors are. */
+    RoutingResult routeOfAddress(String exchange, String routingKey) {
+        return lookUp(RouteProbe.of(exchange, routingKey), false);
+    }
+
+    private RoutingResult lookUp(Message example, boolean useIndex) {
+        PublishResult found =
+                routeCache.find(host.table(), host.rules(), new MessageProperties(example), useIndex, null);
+        return found instanceof RoutingResult route ? route : RoutingResult.EMPTY;
     }
 
     @Override
@@ -411,6 +506,10 @@ public final class SessionProducers
     @Override
     public boolean congested(Runnable resume) {
         return publisher.spool.congested(resume) || context.crossLoop.congested(resume);
+    }
+
+    boolean hasPendingRoutes() {
+        return !pendingRoutes.isEmpty();
     }
 
     long blockedJournalBytes() {
@@ -516,6 +615,7 @@ public final class SessionProducers
     @Override
     public void abortBlockedPublishes() {
         context.loop.assertCurrent();
+        pendingRoutes.cancelAll();
         List.copyOf(credits).forEach(CreditReservation::close);
         int dropped = publisher.spool.close() + admission.close();
         if (dropped > 0) {
@@ -528,6 +628,7 @@ public final class SessionProducers
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
         input.close();
+        context.disk.remove(disk);
         if (requests != null) {
             requests.chargeIfClosed();
         }

@@ -14,13 +14,13 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.memory.Budget;
-import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,7 +64,14 @@ public final class SessionRegistry {
         this.credits = credits;
         this.peers = peers;
         context.alarms.listener(this::refreshAlarms);
-        context.memory.holders().sessions(this::addMemoryHolders, this::addDiskHolders);
+        context.memory.holders().sessions(this::sampleMemory, this::addMemoryHolders, this::addDiskHolders);
+    }
+
+    private void sampleMemory(ObjLongConsumer<Holder> usage) {
+        for (ServerSession session : sessions) {
+            SessionProducers producers = session.producers();
+            usage.accept(session.holder(), producers.alarm().bufferedBytes() + producers.transactions().memoryBytes());
+        }
     }
 
     private void addMemoryHolders(LargestHolders largest) {
@@ -76,11 +84,10 @@ public final class SessionRegistry {
     }
 
     private void addDiskHolders(LargestHolders largest) {
-        Map<InputBudget.Account, Long> uploads = context.bodies.uploadedBytes();
         for (ServerSession session : sessions) {
             SessionProducers producers = session.producers();
             addTransactions(largest, session, producers.transactions().journalBytes());
-            largest.add(session.virtualHost(), uploads.getOrDefault(producers.input(), 0L),
+            largest.add(session.virtualHost(), producers.disk.uploadedBytes(),
                     () -> "connection " + session.label(), () -> "incomplete messages");
             largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session.label(),
                     () -> "blocked publishes");
@@ -138,7 +145,7 @@ public final class SessionRegistry {
                     userQuota.limit(), spec.name()));
             return;
         }
-        SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
+        SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         Callback<@Nullable Void> acquired = Callback.then(() -> openSession(spec, host, budget, callback), error -> {
             host.placement().leave();
             budget.close();
@@ -166,7 +173,7 @@ public final class SessionRegistry {
     /** Opens a session for a client that has disconnected. It holds neither a quota nor its client ID. */
     ServerSession openDetached(SessionSpec spec, VirtualHost host) {
         host.placement().enter();
-        SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
+        SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         ServerSession session = new ServerSession(spec, host, this, budget);
         session.detached = true;
         sessions.add(session);

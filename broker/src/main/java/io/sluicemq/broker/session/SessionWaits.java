@@ -1,11 +1,12 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.Queue;
 import java.util.EnumMap;
 import java.util.List;
@@ -27,6 +28,10 @@ final class SessionWaits {
         LoopContext context = session.context();
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
+        if (session.producers().admission().blockingRateLimit() instanceof BlockedReason limit) {
+            waits.put(WaitReason.RATE_LIMIT, limit.description());
+            waits.remove(WaitReason.FULL_ADDRESS);
+        }
         // A protocol does not know why a commit waits, and handles a full address and an alarm alike.
         if (session.producers().admission().blockingAccount() instanceof CapacityAccount full) {
             waits.putIfAbsent(WaitReason.FULL_ADDRESS, full.blockedReason().description());
@@ -36,8 +41,15 @@ final class SessionWaits {
         RoutingResult route = session.producers().alarm().route();
         if ((context.journalBackpressure.hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
-                        || route.mustWaitForJournal(context.journalBackpressure, false))) {
+                        || route.mustWaitForJournal(context.journalBackpressure, session.producers(), false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");
+        }
+        for (ConsumerProxy consumer : session.consumers().snapshot()) {
+            long rate = consumer.queue().limitingDispatchRate();
+            if (rate > 0) {
+                waits.put(WaitReason.DISPATCH_RATE,
+                        "max-dispatch-rate " + rate + " of queue '" + consumer.queue().name() + "'");
+            }
         }
         BrokerJournal journal = context.journal();
         if (route.isJournaled() && journal.syncWaitNanos() > SLOW_SYNC_NANOS) {
@@ -56,12 +68,15 @@ final class SessionWaits {
             case OUTPUT -> "the client, which does not read its socket";
             case CONGESTION -> "the publishes in flight from event loop " + context.loop.index();
             case CONVERSION -> "the conversions of its virtual host, which use "
-                    + session.producers().shares().of(Budget.CONVERSIONS).used() + " bytes of memory";
-            case YIELDING -> "the other clients of event loop " + context.loop.index();
+                    + session.host().share(Resource.CONVERSION_MEMORY).used() + " bytes of memory";
+            case YIELDING ->
+                "the clients of event loop " + context.loop.index() + ", mostly " + context.time.largestHolder();
             case JOURNAL_CAPACITY, JOURNAL_SYNC, ALARM ->
                 Objects.requireNonNullElse(context.alarms.reason(), "the disk of the journal");
             case REPLICATION -> "the cluster's followers or the leader's disk";
             case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);
+            case RATE_LIMIT -> "the producers of " + latestQueues(session);
+            case DISPATCH_RATE -> "the consumers of its queues";
             case INPUT_MEMORY -> session.producers().input().describeHolder();
         };
     }

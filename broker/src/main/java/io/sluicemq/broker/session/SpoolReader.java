@@ -49,8 +49,8 @@ final class SpoolReader implements Callback<Message> {
         }
         if (admitted.isEmpty()) {
             busy = false;
-        } else if (context.journalBackpressure.hasWaitingWrites()) {
-            context.journalBackpressure.awaitCapacity(this::continueLater, List.of());
+        } else if (context.journalBackpressure.isBehind()) {
+            context.journalBackpressure.awaitCapacity(this::continueLater, List.of(), this, false);
         } else if (!context.crossLoop.congested(this::continueLater)) {
             requireNonNull(admitted.element().batch()).load(context.bodies, this);
         }

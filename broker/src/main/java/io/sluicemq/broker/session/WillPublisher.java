@@ -71,7 +71,7 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
             session.context().counters.increment(Counter.DROPPED_WILLS);
         }
         completion.seal();
-        if (parkedMessages() == 0
+        if ((parkedMessages() == 0 && !session.producers().hasPendingRoutes())
                 || session.connectionMemory().reserve((long) SESSION_BYTES + will.memoryBytes()) != null) {
             close();
         }

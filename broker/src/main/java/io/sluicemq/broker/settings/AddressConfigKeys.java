@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.NameOptionType;
@@ -89,6 +90,27 @@ public final class AddressConfigKeys {
                     + " no other traffic, and otherwise reject the producer's further blocked publishes. Defaults to"
                     + " `pause` if no matching entry sets it.")
             .example("pause");
+
+    public static final Option<Long> MAX_PUBLISH_RATE = Option.of(
+            "max-publish-rate",
+            OptionType.LONG.orNone(Quota.UNLIMITED),
+            "Maximum messages per second that all producers of an address publish together.")
+            .atLeast(1L)
+            .example("1000");
+
+    public static final Option<Long> MAX_PUBLISH_BYTE_RATE = Option.of(
+            "max-publish-byte-rate",
+            OptionType.SIZE.orNone(Quota.UNLIMITED),
+            "Maximum bytes of headers and bodies per second that all producers of an address publish together.")
+            .atLeast(1L)
+            .example("10MiB");
+
+    public static final Option<Long> MAX_DISPATCH_RATE = Option.of(
+            "max-dispatch-rate",
+            OptionType.LONG.orNone(Quota.UNLIMITED),
+            "Maximum messages per second that a queue or subscription delivers to all its consumers together.")
+            .atLeast(1L)
+            .example("1000");
 
     public static final Option<Long> DEFAULT_CONSUMER_WINDOW_SIZE = Option.of(
             "default-consumer-window-size",
@@ -303,6 +325,9 @@ public final class AddressConfigKeys {
                     PAGE_LIMIT_BYTES,
                     BLOCK_TIMEOUT,
                     UNCOOPERATIVE_PRODUCERS,
+                    MAX_PUBLISH_RATE,
+                    MAX_PUBLISH_BYTE_RATE,
+                    MAX_DISPATCH_RATE,
                     DEFAULT_CONSUMER_WINDOW_SIZE,
                     CONSUMER_TIMEOUT,
                     DEFAULT_ROUTING_TYPE,

@@ -50,6 +50,8 @@ public record AddressLimits(
         return maxBytes != NONE || maxMessages != NONE;
     }
 
+    private static final long MIN_WAITING_BYTES = 1 << 20;
+
     public static final int DEFAULT_RESUME_THRESHOLD_PERCENT = 80;
 
     /** The default for addresses without settings. */
@@ -75,6 +77,14 @@ public record AddressLimits(
                 : resumeThresholdPercent;
         return new AddressLimits(capacity, pages ? NONE : maxMessages, AddressFullPolicy.BLOCK, percent, NONE,
                 blockTimeoutNanos, uncooperativeProducers);
+    }
+
+    /**
+     * Returns how much a virtual host with these limits may store of the messages that wait for capacity, or
+     * {@link #NONE}. They cannot count against the limit itself, because they would then wait for each other.
+     */
+    public long maxWaitingBytes() {
+        return maxBytes == NONE ? NONE : Math.max(MIN_WAITING_BYTES, maxBytes / 8);
     }
 
     /** Returns blocking limits on the total of all addresses in a virtual host. */

@@ -20,6 +20,8 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUC
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.Option;
 import java.time.Duration;
@@ -113,6 +115,11 @@ public record AddressRule(String match, Map<ConfigEntry, Value> values) {
                 find(UNCOOPERATIVE_PRODUCERS).orElse(UncooperativeProducerAction.PAUSE));
         // Most queues have no limits, and share one instance.
         return limits.equals(AddressLimits.UNLIMITED) ? AddressLimits.UNLIMITED : limits;
+    }
+
+    public RateLimiter.Rate publishRate() {
+        return new RateLimiter.Rate(find(AddressConfigKeys.MAX_PUBLISH_RATE).orElse(Quota.UNLIMITED),
+                find(AddressConfigKeys.MAX_PUBLISH_BYTE_RATE).orElse(Quota.UNLIMITED));
     }
 
     public DeadLetterSettings deadLetterSettings() {

@@ -14,6 +14,8 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.RoutingRules;
@@ -175,6 +177,30 @@ public final class AddressSettings {
     /** Returns the merged rules of a topic. */
     public AddressRule ruleOfTopic(String topic) {
         return merge(matching(topic, RoutingType.MULTICAST));
+    }
+
+    /** Omits the patterns that start with a wildcard, which would make all queues of an exchange share their limit. */
+    public AddressRule specificRuleOfExchange(String exchange) {
+        return merge(
+                matching(exchange, RoutingType.MULTICAST).stream().filter(each -> !each.startsWithWildcard()).toList());
+    }
+
+    public boolean mayLimitPublishRates() {
+        return rules.stream().anyMatch(rule -> rule.publishRate().isLimited());
+    }
+
+    /** A subscription has no limit of its own, which would slow down the other subscribers of its topics. */
+    public RateLimiter.Rate publishRateOf(QueueSpec queue) {
+        return queue.role() == QueueRole.CLIENT && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+                ? ruleOf(queue.name()).publishRate()
+                : RateLimiter.Rate.UNLIMITED;
+    }
+
+    /** Returns messages per second, or {@link Quota#UNLIMITED}. The queue of a link serves many topics, and has none. */
+    public long dispatchRateOf(QueueSpec queue) {
+        return queue.role() == QueueRole.LINK
+                ? Quota.UNLIMITED
+                : ruleOf(queue).find(AddressConfigKeys.MAX_DISPATCH_RATE).orElse(Quota.UNLIMITED);
     }
 
     private boolean matchesTemplate(String queue) {

@@ -32,6 +32,12 @@ public final class DeferralQueue {
 
     private DeferralQueue() {}
 
+    /** Returns the limits of all deferral queues of a virtual host together. Their producers cannot wait any longer. */
+    public static AddressLimits totalLimits(AddressLimits ofHost) {
+        return new AddressLimits(ofHost.maxWaitingBytes(), AddressLimits.NONE, AddressFullPolicy.FAIL, 100,
+                AddressLimits.NONE, AddressLimits.NONE, UncooperativeProducerAction.PAUSE);
+    }
+
     public static String nameFor(Message message) {
         String address = switch (message.exchange()) {
             case "" -> "queue." + message.routingKey();

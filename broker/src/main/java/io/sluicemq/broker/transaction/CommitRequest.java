@@ -15,6 +15,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.NetAdmissionRequest;
 import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RatePermit;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -172,12 +173,13 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     /**
-     * Whether the commit removes at least as many messages as it adds, in the queues whose producers the memory alarm
+     * Whether the commit removes at least as many messages as it adds, in the queues whose producers an alarm
      * blocks. Its client may be the consumer that ends the alarm.
      */
     private boolean replacesWhatItConsumes() {
         Predicate<QueueProxy> blocked =
-                each -> here.alarms.blocksAllProducers() || each.queue().alarm().blocksProducers();
+                each -> here.alarms.blocksAllProducers() || each.queue().alarm().blocksProducers()
+                        || (here.alarms.hasDiskShareAlarm() && each.queue().disk().isLimited());
         LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
                 .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
         LongSummaryStatistics removed = removedEntries().stream()
@@ -186,7 +188,15 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
                 .mapToLong(QueueEntry::windowBytes).summaryStatistics();
         // On a full disk the new messages cannot be paged out, so their size counts too.
         return removed.getCount() > 0 && added.getCount() <= removed.getCount()
-                && (!here.alarms.hasDiskAlarm() || added.getSum() <= removed.getSum());
+                && (!here.alarms.hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
+    }
+
+    /** An operator's move is a way out of an overload, so it is not limited. */
+    @Override
+    protected void addMessagesTo(RatePermit rates) {
+        if (!transaction.session.isAdmin()) {
+            all.forEach(each -> rates.add(each.messageOrProbe(), each.route.targets(), each.sizeBytes()));
+        }
     }
 
     @Override

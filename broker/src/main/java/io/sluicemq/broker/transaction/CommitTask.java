@@ -95,7 +95,8 @@ final class CommitTask implements Runnable {
         }
         if (here.journalBackpressure.hasWaitingWrites()
                 && all.stream()
-                        .anyMatch(each -> each.route.mustWaitForJournal(here.journalBackpressure, each.durable))) {
+                        .anyMatch(each -> each.route.mustWaitForJournal(here.journalBackpressure, session,
+                                each.durable))) {
             awaitJournal();
         } else if (append()) {
             finish();
@@ -106,7 +107,7 @@ final class CommitTask implements Runnable {
 
     @Override
     public void run() {
-        if (onAdmitted == null && here.loop.currentTimeMillis() - recordMillis > MAX_RECORD_AGE_MILLIS) {
+        if (onAdmitted == null && Math.abs(here.loop.currentTimeMillis() - recordMillis) > MAX_RECORD_AGE_MILLIS) {
             recordMillis = here.loop.currentTimeMillis();
             next = 0;
             published = new CommitRecord.Publishes();
@@ -121,7 +122,8 @@ final class CommitTask implements Runnable {
     }
 
     private void awaitJournal() {
-        here.journalBackpressure.awaitCapacity(this, request.batches.keySet().stream().map(QueueProxy::queue).toList());
+        here.journalBackpressure.awaitCapacity(this, request.batches.keySet().stream().map(QueueProxy::queue).toList(),
+                session, true);
         request.buffer.onAbort(this::abort);
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
         session.onCommitAwaitsJournal(RoutingResult.of(request.targets()));

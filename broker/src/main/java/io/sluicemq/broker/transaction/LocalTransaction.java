@@ -5,10 +5,13 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
@@ -16,8 +19,8 @@ import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.queue.entry.UncommittedDeliveries;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
 import java.util.List;
@@ -41,14 +44,14 @@ public final class LocalTransaction implements Transaction {
 
         AdmissionController admission();
 
-        /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
+        /** Authorizes and routes a message; returns a {@link RoutingResult}, a pending result or a refusal. */
         PublishResult route(Message message);
 
         SessionTransactions transactions();
 
         InputBudget.Account input();
 
-        HostShares shares();
+        Share share(Resource resource);
 
         /** Applies the resource alarms to a commit that waits for the journal. */
         void onCommitAwaitsJournal(RoutingResult route);
@@ -81,7 +84,11 @@ public final class LocalTransaction implements Transaction {
     final Owner session;
     final LoopContext here;
     private final TransactionIdleTimer idleTimer;
+    private final UncommittedDeliveries acknowledged;
     private TransactionBuffer uncommitted;
+
+    /** The latest publish if its route is not known yet, which a commit or rollback must follow. */
+    private @Nullable PendingPublishResult routing;
     /** Set if an XA branch takes over the admitted commit. */
     @Nullable
     Consumer<AdmittedTransaction> onAdmitted;
@@ -94,6 +101,7 @@ public final class LocalTransaction implements Transaction {
     public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
         this.here = here;
         this.session = session;
+        this.acknowledged = new UncommittedDeliveries(here.loop);
         this.uncommitted = new TransactionBuffer(session, here);
         this.idleTimer = new TransactionIdleTimer(session, here.loop, () -> {
             long millis = session.transactionTimeoutMillis();
@@ -118,12 +126,35 @@ public final class LocalTransaction implements Transaction {
             return PublishResult.DIRECT_REPLY;
         }
         PublishResult found = session.route(message);
-        if (found instanceof RoutingResult route && route.size() > 0) {
-            uncommitted.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
-        } else if (found == PublishResult.REQUEST) {
-            uncommitted.addReply(message);
+        TransactionBuffer buffer = uncommitted;
+        if (found instanceof PendingPublishResult pending) {
+            routing = pending;
+            pending.whenKnown(known -> {
+                routing = routing == pending ? null : routing;
+                add(buffer, message, known);
+            });
+        } else {
+            add(buffer, message, found);
         }
         return found;
+    }
+
+    private void add(TransactionBuffer buffer, Message message, PublishResult found) {
+        if (found instanceof RoutingResult route && route.size() > 0) {
+            buffer.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
+        } else if (found == PublishResult.REQUEST) {
+            buffer.addReply(message);
+        } else if (found == PendingPublishResult.CANCELLED) {
+            buffer.fail(new BrokerError.Unavailable("connection closed while a message was being routed"));
+        }
+    }
+
+    private void afterRouting(Runnable action) {
+        if (routing == null) {
+            action.run();
+        } else {
+            routing.whenKnown(_ -> action.run());
+        }
     }
 
     @Override
@@ -161,6 +192,12 @@ public final class LocalTransaction implements Transaction {
     public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
         markActive();
         settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
+        deliveries.forEach(acknowledged::add);
+    }
+
+    @Override
+    public void expectSettlement(Delivery delivery) {
+        acknowledged.add(delivery);
     }
 
     TransactionBuffer uncommitted() {
@@ -169,6 +206,7 @@ public final class LocalTransaction implements Transaction {
 
     private TransactionBuffer reset() {
         idleTimer.stop();
+        acknowledged.clear();
         TransactionBuffer ended = uncommitted;
         uncommitted = new TransactionBuffer(session, here);
         settlements = new ArrayList<>();
@@ -177,18 +215,20 @@ public final class LocalTransaction implements Transaction {
 
     @Override
     public void rollback() {
-        reset().discard();
+        afterRouting(reset()::discard);
     }
 
     @Override
     public void commit(Callback<@Nullable Void> callback) {
         List<PendingSettlement> acks = settlements;
         TransactionBuffer buffer = reset();
-        if (buffer.failure() instanceof BrokerError failure) {
-            callback.onFailure(failure);
-        } else {
-            CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
-        }
+        afterRouting(() -> {
+            if (buffer.failure() instanceof BrokerError failure) {
+                callback.onFailure(failure);
+            } else {
+                CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
+            }
+        });
     }
 
     /**

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import java.util.LinkedHashSet;
@@ -12,7 +14,9 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionTransactions {
 
+    final ConnectionDiskState disk;
     private final LoopContext here;
+    private final Holder holder;
     private final Runnable onWithinShare;
     private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
     private @Nullable SlicedTask commits;
@@ -20,8 +24,10 @@ public final class SessionTransactions {
     private long largeMemoryBytes;
 
     /** @param onWithinShare runs when a release ends {@link #exceedsMemoryShare} */
-    public SessionTransactions(LoopContext here, Runnable onWithinShare) {
+    public SessionTransactions(LoopContext here, Holder holder, ConnectionDiskState disk, Runnable onWithinShare) {
         this.here = here;
+        this.holder = holder;
+        this.disk = disk;
         this.onWithinShare = onWithinShare;
     }
 
@@ -63,13 +69,13 @@ public final class SessionTransactions {
 
     /** Returns the size of the uncommitted messages in the journal. */
     public long journalBytes() {
-        return buffers.stream().mapToLong(TransactionBuffer::journalBytes).sum();
+        return buffers.isEmpty() ? 0 : buffers.stream().mapToLong(TransactionBuffer::journalBytes).sum();
     }
 
     /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
     public boolean exceedsMemoryShare() {
-        return here.alarms.hasMemoryAlarm()
-                && memoryBytes - largeMemoryBytes > here.memory.holders().transactionShareBytes();
+        return here.alarms.hasMemoryAlarm() && memoryBytes > 0
+                && memoryBytes - largeMemoryBytes > here.memory.holders().transactionShareBytes(holder);
     }
 
     /** Pages out the transactions that grew while more memory was available. */
@@ -84,18 +90,18 @@ public final class SessionTransactions {
 
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
     public void abortHolders() {
-        long significantBytes = here.memory.budget().limits().holderShareBytes();
+        long significantBytes = here.memory.budget().limits().significantTransactionBytes();
         boolean holdsMemory = exceedsMemoryShare()
                 || (here.alarms.hasMemoryAlarm()
                         && here.memory.budget().transactionBytes().sum() > significantBytes);
         for (TransactionBuffer buffer : List.copyOf(buffers)) {
-            if (here.alarms.hasDiskAlarm() && buffer.journalBytes() > 0) {
+            if ((here.alarms.hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
                 buffer.abort("bytes in a transaction during a disk alarm", "storage", buffer.journalBytes());
             } else if (holdsMemory) {
                 buffer.abort(
                         "bytes in transactions during a memory alarm",
                         "limits.message-memory",
-                        here.memory.holders().transactionShareBytes());
+                        here.memory.holders().transactionShareBytes(holder));
             }
         }
     }

@@ -5,12 +5,12 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.SlicedTask;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
 import java.util.Iterator;
@@ -56,7 +56,7 @@ final class TransactionBuffer {
     private int largestBytes;
     private long memoryBytes;
     private long largeMemoryBytes;
-    /** This transaction's part of {@link Budget#TRANSACTIONS}. */
+    /** This transaction's part of {@link Resource#TRANSACTION_MEMORY}. */
     private long sharedBytes;
     private int nextToPage;
     /** The size of the messages from {@link #nextToPage} onwards. */
@@ -160,7 +160,7 @@ final class TransactionBuffer {
         if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
             // A waiting write pauses the producer until the journal has caught up.
             awaitingJournal = true;
-            here.journalBackpressure.awaitCapacity(this::retryPageOut, List.of());
+            here.journalBackpressure.awaitCapacity(this::retryPageOut, List.of(), session, true);
         }
         updateInput();
     }
@@ -204,7 +204,7 @@ final class TransactionBuffer {
     }
 
     private boolean canPage() {
-        return !sealed && !here.alarms.hasDiskAlarm();
+        return !sealed && !here.alarms.hasDiskAlarm() && !session.transactions().disk.isLimited();
     }
 
     /** Returns false if the rest must wait for journal capacity. */
@@ -246,11 +246,22 @@ final class TransactionBuffer {
             fail("queue entries in a transaction", "commit", MAX_QUEUE_ENTRIES);
             return;
         }
+        if (here.alarms.hasDiskShareAlarm() && session.transactions().disk.isLimited()
+                && pageableBytes > MAX_RESIDENT_BYTES) {
+            // The commit would write the rest beyond the connection's share.
+            fail("bytes in a transaction during a disk alarm", "storage", journalBytes());
+            return;
+        }
         // As outside a transaction, one message may exceed the memory budget.
         long unpageable = memoryBytes <= EXEMPT_BYTES ? 0 : memoryBytes - (canPage() ? pageableBytes : largestBytes);
-        setSharedBytes(unpageable > EXEMPT_BYTES ? unpageable : 0);
-        if (sharedBytes > 0 && share().used() > share().limit()) {
-            fail("bytes of memory in open transactions", "limits.message-memory", share().limit());
+        if (unpageable <= EXEMPT_BYTES) {
+            setSharedBytes(0);
+        } else if (share().tryAcquire(unpageable - sharedBytes)) {
+            sharedBytes = unpageable;
+        } else if (unpageable > share().maxLimit()) {
+            fail("bytes of memory in open transactions", "limits.message-memory", share().maxLimit());
+        } else {
+            fail(here.metrics.overloaded(share(), "transaction of " + session));
         }
     }
 
@@ -266,9 +277,13 @@ final class TransactionBuffer {
     }
 
     private void fail(String resource, String setting, long limit) {
-        failure = new BrokerError.LimitReached(resource, setting, session.host().name(), limit);
-        here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
         here.metrics.limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
+        fail(new BrokerError.LimitReached(resource, setting, session.host().name(), limit));
+    }
+
+    void fail(BrokerError error) {
+        failure = error;
+        here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
         if (abortCommit == null) {
             discard();
         } else {
@@ -350,7 +365,7 @@ final class TransactionBuffer {
     }
 
     private Share share() {
-        return session.shares().of(Budget.TRANSACTIONS);
+        return session.share(Resource.TRANSACTION_MEMORY);
     }
 
     private void setSharedBytes(long bytes) {

@@ -55,6 +55,7 @@ final class XaBranch {
     private final LoopContext home;
     private final long number;
     private final long startedMillis;
+    private final long startedNanos;
     /** The number of active associations of each participant. */
     private final Map<XaParticipant, Integer> participants = new LinkedHashMap<>();
 
@@ -93,6 +94,8 @@ final class XaBranch {
         this.xid = xid;
         this.user = user;
         this.startedMillis = startedMillis;
+        this.startedNanos = home.loop.nanoTime()
+                - TimeUnit.MILLISECONDS.toNanos(Math.max(0, home.loop.currentTimeMillis() - startedMillis));
     }
 
     /** Continues from a recovered state, completing an outcome that the queues had not all applied. */
@@ -386,8 +389,8 @@ final class XaBranch {
 
     private boolean charge(long bytes, boolean exemptFromLimit) {
         if (exemptFromLimit) {
-            registry.memory.acquire(user, bytes);
-        } else if (!registry.memory.tryAcquire(user, bytes, 0)) {
+            registry.memory.user(user).acquire(bytes);
+        } else if (!registry.memory.user(user).tryAcquire(bytes)) {
             home.metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
             return false;
         }
@@ -440,7 +443,7 @@ final class XaBranch {
     }
 
     private long ageMillis() {
-        return Math.max(0, home.loop.currentTimeMillis() - startedMillis);
+        return TimeUnit.NANOSECONDS.toMillis(home.loop.nanoTime() - startedNanos);
     }
 
     XaBranchView view() {

@@ -11,8 +11,9 @@ import io.sluicemq.api.session.XaSession.StartMode;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
-import io.sluicemq.base.SharedBudget;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -52,7 +53,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     final Share memory;
 
     /** The size of the journaled messages of ended and prepared branches, by user. It has no limit of its own. */
-    final Share journalBytes = new SharedBudget(Quota.UNLIMITED).open();
+    final Share journalBytes;
 
     private final int hostHash;
     private final LoopContext[] contexts;
@@ -64,6 +65,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     public XaBranchRegistry(String host, LoopContext home, LoopContext[] contexts, Share memory,
             LongSupplier numbers) {
         this.memory = memory;
+        this.journalBytes = new ResourceLedger(Resource.DISK, Quota.UNLIMITED).share(memory.holder());
         this.host = host;
         this.hostHash = DuplicateId.hashOfVirtualHost(host);
         this.home = home;
@@ -131,8 +133,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     @Override
     public void addHolders(LargestHolders largest, boolean onDisk) {
-        (onDisk ? journalBytes : memory).usedByUser().forEach((user, bytes) -> largest.add(
-                host, bytes, () -> "XA branches of user '" + user + "' in vhost '" + host + "'",
+        (onDisk ? journalBytes : memory).ledger().usageBelow(memory.holder()).forEach((user, bytes) -> largest.add(
+                host, bytes, () -> "XA branches of user '" + user.name() + "' in vhost '" + host + "'",
                 () -> "see 'sluicemq xa list'"));
     }
 
@@ -168,7 +170,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     /** Thread-safe. */
     String memoryLimitText(String user) {
-        return "the limit of " + memory.limit(user) + " bytes for the XA branches of user '" + user + "' is reached";
+        return "the limit of " + memory.user(user).limit() + " bytes for the XA branches of user '" + user
+                + "' is reached";
     }
 
     List<XaId> inDoubt(String user) {

@@ -11,6 +11,7 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.queue.PreparedMessages;
 import io.sluicemq.broker.queue.Queue;
@@ -86,7 +87,7 @@ final class XaParticipant {
             return;
         }
         transaction.markActive();
-        if (!tryChargeWork(session.registry.memory.limit(session.user) / 2)) {
+        if (!tryChargeWork(memory().limit() / 2)) {
             transaction.uncommitted().pageOutAll();
             // A large transaction has its own limit, and can still commit in one phase.
             if (!tryChargeWork(0) && !TransactionBuffer.isLarge(uncommittedBytes())) {
@@ -118,13 +119,17 @@ final class XaParticipant {
         setJournalBytes(transaction.uncommitted().journalBytes());
         long bytes = uncommittedBytes() - workBytes;
         if (bytes <= 0) {
-            session.registry.memory.acquire(session.user, bytes);
-        } else if (!session.registry.memory.tryAcquire(session.user, bytes, headroom)) {
+            memory().acquire(bytes);
+        } else if ((headroom > 0 && bytes > memory().headroom() - headroom) || !memory().tryAcquire(bytes)) {
             return false;
         }
         session.here.counters.add(Counter.XA_BYTES, bytes);
         workBytes += bytes;
         return true;
+    }
+
+    private Share memory() {
+        return session.registry.memory.user(session.user);
     }
 
     private void abortAtLimit() {
@@ -135,14 +140,14 @@ final class XaParticipant {
 
     private void adjustMemory(long bytes) {
         if (bytes != 0) {
-            session.registry.memory.acquire(session.user, bytes);
+            memory().acquire(bytes);
             session.here.counters.add(Counter.XA_BYTES, bytes);
         }
     }
 
     private void setJournalBytes(long bytes) {
         if (bytes != journalBytes) {
-            session.registry.journalBytes.acquire(session.user, bytes - journalBytes);
+            session.registry.journalBytes.user(session.user).acquire(bytes - journalBytes);
             journalBytes = bytes;
         }
     }

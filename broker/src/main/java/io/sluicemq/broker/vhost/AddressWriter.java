@@ -16,6 +16,7 @@ import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.vhost.TopologyBudget.Named;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -80,7 +81,8 @@ public final class AddressWriter {
             home.whenDurable(() -> response.done(home.loop, null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
             response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
-        } else if (!before.isEmpty() || host.topology().charge(session, bytesOf(name), name, response)) {
+        } else if (!before.isEmpty()
+                || host.topology().charge(session, definition(name), bytesOf(name), name, response)) {
             publish(name, types);
             home.whenDurable(() -> response.done(home.loop, null));
         }
@@ -100,17 +102,25 @@ public final class AddressWriter {
     /** Removes the address's declaration, if it has one. */
     void remove(Address<QueueProxy> address) {
         if (!declaredTypes(address.name(), published.get()).isEmpty()) {
-            host.topology().budget.release(bytesOf(address.name()));
+            host.topology().budget.release(definition(address.name()));
             publish(address.name(), Set.of());
         }
     }
 
     private void publish(String name, Set<RoutingType> types) {
-        home.journal().append(AddressDeclared.of(host.name(), name, types));
+        home.journal().append(recordOf(name, types));
         RoutingTable<QueueProxy> before = published.get();
         published.publish(before.withAddress(name, types));
         host.routesChanged();
         host.events.onAddressChanged(name, before);
+    }
+
+    private AddressDeclared recordOf(String name, Set<RoutingType> types) {
+        return AddressDeclared.of(host.name(), name, types, host.topology().budget.userOf(definition(name)));
+    }
+
+    private static Named definition(String name) {
+        return new Named(Kind.ADDRESS, name);
     }
 
     private static long bytesOf(String name) {
@@ -121,7 +131,7 @@ public final class AddressWriter {
         return published.get().addresses().stream()
                 .filter(Address::isDeclared)
                 .<TopologyRecord>map(
-                        address -> AddressDeclared.of(host.name(), address.name(), address.declaredTypes()))
+                        address -> recordOf(address.name(), address.declaredTypes()))
                 .toList();
     }
 
@@ -130,7 +140,7 @@ public final class AddressWriter {
         RoutingTable<QueueProxy> next = table;
         for (AddressDeclared each : recovered.addresses()) {
             next = next.withAddress(each.name(), each.toSpec().routingTypes());
-            host.topology().budget.restore(bytesOf(each.name()));
+            host.topology().budget.restore(definition(each.name()), each.declaredBy(), bytesOf(each.name()));
         }
         return next;
     }

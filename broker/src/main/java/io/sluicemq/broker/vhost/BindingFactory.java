@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.SelectorTooComplexException;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
@@ -68,7 +69,7 @@ final class BindingFactory {
     static Binding restore(TopologyRecord.Bound stored, @Nullable Function<String, @Nullable MessageFilter> selectors) {
         BindingSpec spec = stored.toSpec();
         try {
-            return compile(spec, selectors, null);
+            return compile(spec, SelectorTooComplexException.ignoredBy(selectors), null);
         } catch (IllegalArgumentException e) {
             return of(spec);
         }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 
@@ -19,6 +20,11 @@ public record BrokerQueueOwner(VirtualHost host, String origin) implements Queue
     @Override
     public UserPrincipal principal() {
         return PRINCIPAL;
+    }
+
+    @Override
+    public Holder holder() {
+        return host.holder().user(USER);
     }
 
     @Override

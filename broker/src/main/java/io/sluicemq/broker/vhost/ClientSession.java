@@ -2,8 +2,8 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.settings.SessionQueues;
@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * change in the same task, so that a checkpoint's barrier covers it. The other fields belong to its registry.
  */
 public final class ClientSession {
-    /** Measured with the registry's entry and a timer, without the names. */
-    static final long SESSION_BYTES = 464;
+    /** Measured with the registry's entry, the ledger's entry and a timer, without the names. */
+    static final long SESSION_BYTES = 592;
 
     private static final long VALUE_BYTES = 144;
     /** A session can always have this many values, so that it stays usable when the memory is exhausted. */
@@ -34,16 +34,21 @@ public final class ClientSession {
     public final String queue;
 
     SessionRecord.State state;
+    /** The state that recovery finds. */
+    SessionRecord.State storedState;
     ClientSessionRegistry.@Nullable Request holder;
     ClientSessionRegistry.@Nullable Request successor;
     Loop.@Nullable Timer timer;
+    /** When its last connection ended, on the monotonic clock; 0 until its timer is first set. */
+    long closedNanos;
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
-    private final Share memory;
+    public final Share memory;
     private int receivedIds;
 
     ClientSession(SessionRecord.State state, boolean durable, Share memory) {
         this.state = state;
+        this.storedState = state;
         this.id = state.id();
         this.queue = SessionQueues.ofClient(state.clientId());
         this.durable = durable;
@@ -58,19 +63,19 @@ public final class ClientSession {
         return VALUE_BYTES + 2L * name.length();
     }
 
-    /** Returns whether topology memory has capacity for a value, without the reserve that definitions need. */
+    /** Returns whether topology memory has capacity for a value. */
     public boolean hasCapacityFor(String name) {
         if (values().size() < MIN_VALUES || values().containsKey(name)) {
             return true;
         }
         boolean excess = receivedIds >= RECEIVE_MAXIMUM && name.startsWith(SessionRecord.RECEIVED);
-        return excess ? memory.used() < memory.limit() / 2 : !isMemoryShort();
+        return excess ? memory.parent().used() < memory.parent().limit() / 2 : memory.fits(bytesOf(name));
     }
 
-    /** Returns whether only the reserve for definitions is left of the topology memory. */
+    /** Returns whether the session's user has used seven eighths of its share of topology memory. */
     public boolean isMemoryShort() {
-        long limit = memory.limit();
-        return memory.used() >= limit - limit / 8;
+        Share user = memory.parent();
+        return user.headroom() < user.limit() / 8;
     }
 
     /** Returns whether ending the session would publish a will, or forget the ID of a received message. */
@@ -98,6 +103,18 @@ public final class ClientSession {
             receivedIds -= name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
             values.publish(values().remove(name));
             append(here, new SessionRecord.Removed(id, name));
+        }
+    }
+
+    /**
+     * Journals a changed state. While the journal's reserve is low, the session stays stored as connected, so that
+     * reconnects write nothing. A restart then begins its expiry anew, as for a client that was connected.
+     */
+    void storeState(LoopContext here) {
+        boolean outlivesState = storedState.closedMillis() == 0 && storedState.expiryMillis() >= state.expiryMillis();
+        if (!storedState.equals(state) && !(outlivesState && here.journal().isReserveLow())) {
+            storedState = state;
+            append(here, state);
         }
     }
 

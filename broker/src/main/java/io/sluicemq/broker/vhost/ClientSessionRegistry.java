@@ -16,16 +16,18 @@ import io.sluicemq.api.session.ResumableSession.Will;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.recovery.RecoveredSession;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -34,6 +36,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -57,7 +60,7 @@ public final class ClientSessionRegistry {
     }
 
     private static final int MAX_EVICTIONS = 256;
-    private static final long EVICTION_BACKOFF_MILLIS = 1000;
+    private static final long EVICTION_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final VirtualHost host;
     private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
@@ -65,7 +68,7 @@ public final class ClientSessionRegistry {
     private final Map<String, Integer> members = new HashMap<>();
 
     private @Nullable WillSink wills;
-    private long nextEvictionMillis;
+    private long nextEvictionNanos = Long.MIN_VALUE;
 
     ClientSessionRegistry(VirtualHost host) {
         this.host = host;
@@ -80,8 +83,8 @@ public final class ClientSessionRegistry {
         return host.home().loop;
     }
 
-    private Share memory() {
-        return host.shares().of(Budget.TOPOLOGY);
+    private Share memoryOf(String user) {
+        return host.share(Resource.TOPOLOGY_MEMORY).user(user);
     }
 
     public void open(Request request) {
@@ -104,7 +107,9 @@ public final class ClientSessionRegistry {
             found.holder = request;
             update(found, found.state.with(request.expiryMillis(), 0));
             host.home().whenDurable(() -> request.response().done(loop(), new Opened(found, true)));
-        } else {
+        } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
+                new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
+                request.response())) {
             if (found != null) {
                 end(found);
             }
@@ -129,27 +134,28 @@ public final class ClientSessionRegistry {
     }
 
     /**
-     * Ends the oldest sessions that hold no message, message ID or will, if topology memory is short. They may never
-     * expire, and an operator has no queue by which to delete them.
+     * Ends a user's oldest sessions that hold no message, message ID or will, if its topology memory is short.
      */
-    private void evictEmptySessions() {
-        if (memory().used() < memory().limit() - memory().limit() / 4
-                || loop().currentTimeMillis() < nextEvictionMillis) {
+    private void evictEmptySessions(String user) {
+        Share memory = memoryOf(user);
+        if (memory.headroom() > memory.limit() / 4
+                || loop().nanoTime() < nextEvictionNanos) {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
+                .filter(each -> each.state.user().equals(user))
                 .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
                 .limit(MAX_EVICTIONS)
                 .toList();
         empty.forEach(this::end);
         host.home().counters.add(Counter.EXPIRED_SESSIONS, empty.size());
-        nextEvictionMillis = empty.isEmpty() ? loop().currentTimeMillis() + EVICTION_BACKOFF_MILLIS : 0;
+        nextEvictionNanos = loop().nanoTime() + (empty.isEmpty() ? EVICTION_BACKOFF_NANOS : 0);
     }
 
     private void create(Request request, String user, boolean replaces) {
-        evictEmptySessions();
+        evictEmptySessions(user);
         State state = new State(host.newQueueId(), host.name(), request.clientId(), user, request.expiryMillis(), 0);
-        if (!host.topology().charge(request.owner(), bytesOf(state), request.clientId(), request.response())) {
+        if (!host.topology().checkCapacity(request.owner(), bytesOf(state), request.clientId(), request.response())) {
             return;
         }
         ClientSession session = add(state, request.expiryMillis() > 0);
@@ -161,7 +167,8 @@ public final class ClientSessionRegistry {
     }
 
     private ClientSession add(State state, boolean durable) {
-        ClientSession session = new ClientSession(state, durable, memory());
+        ClientSession session = new ClientSession(state, durable, memoryOf(state.user()).connection(state.clientId()));
+        session.memory.acquire(bytesOf(state));
         sessions.put(state.clientId(), session);
         return session;
     }
@@ -174,9 +181,9 @@ public final class ClientSessionRegistry {
 
     /** Stores a new state, and schedules what is due next if the session has no connection. */
     private void update(ClientSession session, State state) {
-        memory().acquire(bytesOf(state) - bytesOf(session.state));
+        session.memory.acquire(bytesOf(state) - bytesOf(session.state));
         session.state = state;
-        session.append(host.home(), state);
+        session.storeState(host.home());
         schedule(session);
     }
 
@@ -194,7 +201,12 @@ public final class ClientSessionRegistry {
         boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
         long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
         if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
-            long remaining = Math.max(0, state.closedMillis() + millis - loop().currentTimeMillis());
+            if (session.closedNanos == 0) {
+                long closedFor = Math.max(0, loop().currentTimeMillis() - state.closedMillis());
+                session.closedNanos = loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor);
+            }
+            long remaining =
+                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
             session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (host.placement().isFrozen()) {
                     session.timer = null;
@@ -221,6 +233,7 @@ public final class ClientSessionRegistry {
         if (ends) {
             end(session);
         } else {
+            session.closedNanos = 0;
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
@@ -269,6 +282,31 @@ public final class ClientSessionRegistry {
         }
     }
 
+    /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
+    public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
+        return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
+            if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
+                return null;
+            }
+            if (!dryRun) {
+                end(session);
+            }
+            return session.id;
+        }).thenCompose(ended -> {
+            CompletableFuture<Integer> result = new CompletableFuture<>();
+            // The barrier lets the queues' loops finish their deletions.
+            loop().execute(() -> host.home().afterAllLoops(
+                    () -> host.home().whenDurable(() -> result.complete(ended.size()))));
+            return result;
+        });
+    }
+
+    private boolean isIdle(ClientSession session, Duration idle) {
+        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
+        return session.holder == null && sessions.get(session.state.clientId()) == session
+                && Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
+    }
+
     Collection<ClientSession> all() {
         return sessions.values();
     }
@@ -285,7 +323,7 @@ public final class ClientSessionRegistry {
         session.append(host.home(), new SessionRecord.Ended(session.id));
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue, () -> {});
-        memory().release(bytesOf(session.state) + session.values().keySet().toJavaStream()
+        session.memory.release(bytesOf(session.state) + session.values().keySet().toJavaStream()
                 .mapToLong(ClientSession::bytesOf).sum());
         host.home().counters.decrement(Counter.RESUMABLE_SESSIONS);
     }
@@ -323,7 +361,8 @@ public final class ClientSessionRegistry {
     public void forEachRecord(Consumer<SessionRecord> action) {
         for (ClientSession session : sessions.values()) {
             if (session.durable) {
-                action.accept(session.state);
+                session.storeState(host.home());
+                action.accept(session.storedState);
                 session.values().forEach((name, value) -> action.accept(
                         new SessionRecord.Value(session.id, name, value, 0, 0)));
             }
@@ -334,7 +373,6 @@ public final class ClientSessionRegistry {
     public void restore(List<RecoveredSession> recovered) {
         for (RecoveredSession each : recovered) {
             ClientSession session = add(each.state(), true);
-            memory().acquire(bytesOf(each.state()));
             each.values().forEach(session::set);
             sharedQueuesOf(session).forEach(this::join);
         }

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -13,7 +14,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueHost;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
@@ -42,8 +42,10 @@ public final class LoopQueueHost implements QueueHost {
         this.context = context;
         this.services = new QueueServices(
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
-                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.shares().of(Budget.TOPOLOGY),
-                host.shares().of(Budget.UNACKNOWLEDGED), context.metrics.events, host.topicConsumers,
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching,
+                host.share(Resource.TOPOLOGY_MEMORY),
+                host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
+                context.metrics.events, host.topicConsumers,
                 () -> host.placement().isFrozen() && !host.isDeleted());
         this.deadLetters =
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
@@ -106,11 +108,14 @@ public final class LoopQueueHost implements QueueHost {
     public void onRemoved(Queue queue) {
         context.counters.decrement(Counter.QUEUES);
         context.queues.remove(queue);
+        context.disk.remove(queue);
         context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
             queue.persistence().recordDeadLetters(context.journal()::append);
             context.journal().append(queue.persistence().tombstone());
+        } else if (queue.journal().tryDeleteFromFullJournal()) {
+            context.queuesById.remove(queue.id());
         } else {
             deleteFromJournal(queue);
         }

@@ -14,10 +14,10 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.store.Journal;
 import java.io.IOException;
-import java.nio.LongBuffer;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.agrona.collections.Long2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
@@ -66,11 +66,13 @@ public final class MulticastAccountRecovery {
 
     /** A backlog that predates its limit can be so large that charging all of it would exhaust the heap. */
     private long remainingEntries;
+    private final long maxStoredEntries;
 
     public MulticastAccountRecovery(Journal journal, BrokerConfig config) {
         this.journal = journal;
         this.enabled = config.addressSettings().mayCountPagedMessages();
         this.remainingEntries = config.memoryBudgetBytes() / ENTRY_BYTES;
+        this.maxStoredEntries = config.memoryBudgetBytes() / (4 * Long.BYTES);
     }
 
     /** Call after the host's routing table is restored and before its queues take their messages. */
@@ -80,13 +82,17 @@ public final class MulticastAccountRecovery {
         }
         List<RecoveredQueue> bound =
                 queues.stream().filter(queue -> MulticastRecount.isRelevant(host.table(), queue.spec())).toList();
-        LongBuffer positions =
-                LongBuffer.allocate(Math.toIntExact(bound.stream().mapToLong(queue -> queue.messages().size()).sum()));
-        bound.forEach(queue -> queue.messages().forEachPosition(positions::put));
-        Long2ObjectHashMap<PendingCharge> charges = read(host, positions.array());
+        // Index blocks can hold more messages than the heap can hold positions.
+        long maxStored = maxStoredEntries
+                / Math.max(1, bound.stream().filter(queue -> queue.messages().retainedBlocks() > 0).count());
+        LongStream.Builder found = LongStream.builder();
+        bound.forEach(queue -> queue.messages().forEachPosition(maxStored, found));
+        long[] positions = found.build().toArray();
+        long omitted = bound.stream().mapToLong(queue -> queue.messages().size()).sum() - positions.length;
+        Long2ObjectHashMap<PendingCharge> charges = read(host, positions, omitted);
         for (RecoveredQueue each : bound) {
             Queue queue = requireNonNull(host.table().queue(each.spec().name())).queue();
-            each.messages().attachCharges((position, sizeBytes) -> {
+            each.messages().attachCharges(maxStored, (position, sizeBytes) -> {
                 PendingCharge pending = charges.get(position);
                 return pending == null ? null : pending.charge(queue, sizeBytes);
             });
@@ -94,10 +100,10 @@ public final class MulticastAccountRecovery {
     }
 
     /** @param positions has a message's position once for each queue that holds it */
-    private Long2ObjectHashMap<PendingCharge> read(VirtualHost host, long[] positions) {
+    private Long2ObjectHashMap<PendingCharge> read(VirtualHost host, long[] positions, long omitted) {
         Arrays.sort(positions);
         Long2ObjectHashMap<PendingCharge> charges = new Long2ObjectHashMap<>();
-        long uncounted = 0;
+        long uncounted = omitted;
         String cause = "message memory is too small to track them";
         int next = 0;
         MessageRecord.PublishAddress previous = null;

@@ -177,7 +177,7 @@ public final class PartitionRules {
         } else if (queue.role() == QueueRole.RETAINED) {
             return checkFeature("retained messages");
         } else if (ownership.is(Ownership.Kind.INTERNAL)) {
-            boolean collectsTopics = queue.role() == QueueRole.LINK && !queue.exclusive();
+            boolean collectsTopics = queue.role() == QueueRole.LINK && queue.durable();
             return collectsTopics
                     ? refuse(Kind.QUEUE, queue.name(), host.name(), "sending topics over a link",
                             "bind a queue to the topic and link that queue")

@@ -19,12 +19,15 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +44,9 @@ final class QueueJournalAdapter implements QueueJournal {
     private final LoopContext context;
     private final LoopQueueHost queueHost;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
+
+    private boolean deletedFromFullJournal;
+    private @Nullable JournalIndexBlockStore indexBlocks;
 
     QueueJournalAdapter(Queue queue, LoopContext context, LoopQueueHost queueHost) {
         this.queue = queue;
@@ -62,12 +68,51 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void releaseRecord(long position, int share, @Nullable Completion completion) {
-        context.journal().releaseWhenDurable(position, share, completion);
+        if (deletedFromFullJournal && completion == null) {
+            context.journal().releaseDeleted(position, share);
+        } else {
+            context.journal().releaseWhenDurable(position, share, completion);
+        }
+    }
+
+    @Override
+    public boolean tryDeleteFromFullJournal() {
+        deletedFromFullJournal = queue.isJournaled() && queue.account().usedMessages() > 0
+                && context.journal().tryAppendDeletion(queue.id());
+        return deletedFromFullJournal;
     }
 
     @Override
     public void discard(PagedIndex messages, boolean queueDeleted) {
+        if (messages.stored() instanceof StoredIndex stored) {
+            discard(stored.takeAll(), queueDeleted);
+        }
         discardInSlices(() -> discardFirst(messages, queueDeleted));
+    }
+
+    @Override
+    public void discard(List<IndexBlock> blocks, boolean queueDeleted) {
+        if (!blocks.isEmpty()) {
+            indexBlocks().discard(blocks, !queueDeleted || hasTombstone(),
+                    each -> discardRecord(each.location(), each.share(), queueDeleted));
+        }
+    }
+
+    @Override
+    public void afterDiscards(Runnable task) {
+        if (indexBlocks == null || !queue.isJournaled()) {
+            task.run();
+        } else {
+            indexBlocks.afterDiscards(task);
+        }
+    }
+
+    @Override
+    public JournalIndexBlockStore indexBlocks() {
+        if (indexBlocks == null) {
+            indexBlocks = new JournalIndexBlockStore(queue, context, queueHost, failures);
+        }
+        return indexBlocks;
     }
 
     @Override
@@ -121,6 +166,10 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private long pageOut(Message message, boolean retries) {
+        queue.disk().onStored(false);
+        if (retries && queue.disk().isLimited()) {
+            return JOURNAL_FULL;
+        }
         long position = message.holders() instanceof SharedMessageState shared
                 ? shared.pageOut(message, queue.id(), retries, context.journal())
                 : context.journal().pageOut(message, queue.id(), retries);
@@ -240,14 +289,20 @@ final class QueueJournalAdapter implements QueueJournal {
                 message.charge().onRemoved(context.loop);
             }
             context.memory.release(message);
-        } else if (messages.firstIsTransient()) {
-            releaseTransient(position, messages.firstShare());
-        } else if (queueDeleted) {
-            releaseRecord(position, messages.firstShare(), null);
         } else {
-            recordRemoval(position, messages.firstShare(), null);
+            discardRecord(messages.firstLocation(), messages.firstShare(), queueDeleted);
         }
         messages.removeFirst();
         return true;
+    }
+
+    private void discardRecord(long location, int share, boolean queueDeleted) {
+        if (PagedIndex.isTransient(location)) {
+            releaseTransient(PagedIndex.position(location), share);
+        } else if (queueDeleted) {
+            releaseRecord(location, share, null);
+        } else {
+            recordRemoval(location, share, null);
+        }
     }
 }

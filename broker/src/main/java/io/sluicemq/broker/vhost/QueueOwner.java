@@ -2,6 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 
@@ -9,6 +10,9 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 public interface QueueOwner extends ConnectionIdentity {
 
     UserPrincipal principal();
+
+    @Override
+    Holder holder();
 
     /** The session's loop, which hosts its owned queues and on which the methods below are called. */
     LoopContext context();

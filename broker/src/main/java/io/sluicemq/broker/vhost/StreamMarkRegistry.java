@@ -58,7 +58,7 @@ public final class StreamMarkRegistry {
     public void restore(BridgeRecord.Mark mark) {
         streams.put(mark.stream(), new StreamState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
-        host.topology().budget.restore(sizeBytes(mark.stream()));
+        host.topology().budget.shareOfUser(mark.user()).acquire(sizeBytes(mark.stream()));
         bytesByUser.merge(mark.user(), sizeBytes(mark.stream()), Long::sum);
     }
 
@@ -125,6 +125,7 @@ public final class StreamMarkRegistry {
         if (!old.user().equals(user) && !host.isDeleted()) {
             releaseQuota(old);
             bytesByUser.merge(user, sizeBytes(old.stream()), Long::sum);
+            host.topology().budget.shareOfUser(user).acquire(sizeBytes(old.stream()));
             var owned = new BridgeRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
             stream.mark.publish(owned);
             append(owned);
@@ -134,6 +135,7 @@ public final class StreamMarkRegistry {
     private void releaseQuota(BridgeRecord.Mark mark) {
         bytesByUser.merge(mark.user(), -sizeBytes(mark.stream()), Long::sum);
         bytesByUser.remove(mark.user(), 0L);
+        host.topology().budget.shareOfUser(mark.user()).release(sizeBytes(mark.stream()));
     }
 
     /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
@@ -146,7 +148,6 @@ public final class StreamMarkRegistry {
         BridgeRecord.Mark mark = stream.mark.get();
         if (forget || mark.highWaterMark() == 0) {
             streams.remove(name);
-            host.topology().budget.release(sizeBytes(name));
             releaseQuota(mark);
             append(new BridgeRecord.MarkForgotten(mark.streamId()));
         }

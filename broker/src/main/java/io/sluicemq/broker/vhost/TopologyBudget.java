@@ -1,26 +1,32 @@
 package io.sluicemq.broker.vhost;
 
+import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
+import java.util.HashMap;
 import java.util.Map;
-import java.util.WeakHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Charges one virtual host's queues, exchanges and bindings to its share of topology memory.
+ * Charges one virtual host's queues, exchanges and bindings to topology memory, and remembers the holder of each.
  *
- * <p>The last eighth of the share is a reserve, of which each connection may use a sixteenth. A connection that leaks
- * definitions is therefore refused while the others can still declare theirs.
+ * <p>A definition is charged to the connection that declared it, so one that leaks definitions is refused before the
+ * other connections of its user. After a restart it is charged to that user.
  */
 @LoopOwned
 final class TopologyBudget {
 
-    private static final int RESERVE_DIVISOR = 8;
-    private static final int RESERVE_SHARES = 16;
+    /** Identifies a queue, an exchange or an address. A {@link Binding} identifies itself. */
+    record Named(Kind kind, String name) {}
+
+    private record Charge(Holder holder, long bytes) {}
+
     /** Measured: 3.9 KiB when new, and up to 4.7 KiB after use, with its name and the ten JMS priorities. */
     private static final int QUEUE_BYTES = 4608;
 
@@ -28,8 +34,7 @@ final class TopologyBudget {
     private static final long PRIORITY_LEVEL_BYTES = 128;
 
     private final Share memory;
-    /** Bytes taken from the reserve, by connection. The keys are weak so that closed connections are not retained. */
-    private final Map<QueueOwner, Long> reserveUsage = new WeakHashMap<>();
+    private final Map<Object, Charge> charges = new HashMap<>();
 
     TopologyBudget(Share memory) {
         this.memory = memory;
@@ -46,30 +51,36 @@ final class TopologyBudget {
         return HeapSizeEstimator.ofBinding(binding, table.typeOf(binding));
     }
 
-    boolean tryAcquire(QueueOwner session, long bytes) {
-        long reserve = memory.limit() / RESERVE_DIVISOR;
-        if (memory.tryAcquire(bytes, reserve)) {
-            reserveUsage.remove(session);
-            return true;
+    Share shareOf(Holder holder) {
+        return memory.ledger().share(holder);
+    }
+
+    /** @param user null if it was not recorded */
+    Share shareOfUser(@Nullable String user) {
+        return memory.user(user == null ? "" : user);
+    }
+
+    /** Charges a new definition regardless of the limit. */
+    void charge(Object definition, Holder holder, long bytes) {
+        charges.put(definition, new Charge(holder, bytes));
+        shareOf(holder).acquire(bytes);
+    }
+
+    /** Charges a recovered definition. May be called on the start-up thread. */
+    void restore(Object definition, @Nullable String user, long bytes) {
+        charge(definition, shareOfUser(user).holder(), bytes);
+    }
+
+    /** Does nothing for a predeclared exchange, which is not charged. */
+    void release(Object definition) {
+        if (charges.remove(definition) instanceof Charge charge) {
+            shareOf(charge.holder).release(charge.bytes);
         }
-        long usage = reserveUsage.getOrDefault(session, 0L) + bytes;
-        if (usage > reserve / RESERVE_SHARES || !memory.tryAcquire(bytes, 0)) {
-            return false;
-        }
-        reserveUsage.put(session, usage);
-        return true;
     }
 
-    /** Charges a recovered definition regardless of the limit. May be called on the start-up thread. */
-    void restore(long bytes) {
-        memory.acquire(bytes);
-    }
-
-    void release(long bytes) {
-        memory.release(bytes);
-    }
-
-    long limit() {
-        return memory.limit();
+    /** Returns the user to whom a definition is charged, or null. */
+    @Nullable
+    String userOf(Object definition) {
+        return charges.get(definition) instanceof Charge charge ? charge.holder.nameOf(Holder.Kind.USER) : null;
     }
 }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.base.LoopOwned;
@@ -19,6 +20,7 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import io.sluicemq.broker.vhost.TopologyBudget.Named;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -47,7 +49,8 @@ public final class TopologyPersistence {
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
-                records.add(ExchangeDeclared.of(host.name(), exchange.spec().toDeclaration()));
+                records.add(ExchangeDeclared.of(host.name(), exchange.spec().toDeclaration(),
+                        writer.budget.userOf(new Named(Kind.EXCHANGE, exchange.name()))));
             }
         }
         for (QueueProxy proxy : table.queues()) {
@@ -62,7 +65,7 @@ public final class TopologyPersistence {
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             for (Binding binding : exchange.bindings()) {
                 if (TopologyWriter.isDurable(table, binding)) {
-                    records.add(Bound.of(host.name(), binding.toSpec()));
+                    records.add(Bound.of(host.name(), binding.toSpec(), writer.budget.userOf(binding)));
                 }
             }
         }
@@ -87,7 +90,8 @@ public final class TopologyPersistence {
                 table = applied.table();
                 exchanges++;
                 host.updateExchangeAccount(each.name());
-                writer.budget.restore(HeapSizeEstimator.ofExchange(spec));
+                writer.budget.restore(new Named(Kind.EXCHANGE, each.name()), each.declaredBy(),
+                        HeapSizeEstimator.ofExchange(spec));
             }
         }
         table = writer.addresses().restore(host.withPolicies(table), recovered);
@@ -100,7 +104,8 @@ public final class TopologyPersistence {
                 table = applied.table();
                 restored.add(proxy);
                 host.usage().queues().acquire();
-                writer.budget.restore(TopologyBudget.bytesOf(queue.spec(), queue.options()));
+                writer.budget.restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
+                        TopologyBudget.bytesOf(queue.spec(), queue.options()));
                 if (each.declaredBy() != null) {
                     host.queuesByUser().acquire(each.declaredBy());
                 }
@@ -113,7 +118,7 @@ public final class TopologyPersistence {
             if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;
-                writer.budget.restore(TopologyBudget.bytesOf(binding, table));
+                writer.budget.restore(binding, each.declaredBy(), TopologyBudget.bytesOf(binding, table));
             }
         }
         published.publish(table);

@@ -15,6 +15,9 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -36,9 +39,11 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.ReservedQueueNames;
+import io.sluicemq.broker.vhost.TopologyBudget.Named;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -81,18 +86,36 @@ public final class TopologyWriter {
     }
 
     /** Charges a new definition to topology memory, or fails the response and returns false. */
-    boolean charge(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+    boolean charge(QueueOwner session, Object definition, long bytes, String name, CrossLoopCallback<?> response) {
+        boolean fits = checkCapacity(session, bytes, name, response);
+        if (fits) {
+            budget.charge(definition, session.holder(), bytes);
+        }
+        return fits;
+    }
+
+    /** Returns whether a new definition fits into topology memory, and otherwise fails the response. */
+    boolean checkCapacity(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
         if (host.isDeleted()) {
             response.failed(home.loop, host.notFound());
             return false;
         }
-        if (budget.tryAcquire(session, bytes)) {
+        Share share = budget.shareOf(session.holder());
+        if (share.fits(bytes)) {
             return true;
         }
-        home.metrics.limitExceeded("definition of " + bytes + " bytes for '" + name + "' in vhost '" + host.name()
-                + "' over limits.topology-memory of " + budget.limit() + " bytes, declared by " + session);
-        response.failed(
-                home.loop, new BrokerError.LimitReached("bytes of topology memory", name, host.name(), budget.limit()));
+        response.failed(home.loop,
+                home.metrics.overloaded(share, "definition of " + bytes + " bytes for '" + name + "' by " + session));
+        return false;
+    }
+
+    /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
+    boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
+        Holder user = host.holder().user(session.principal().id());
+        if (session instanceof BrokerQueueOwner || home.reserve.tryAcquire(user, () -> record.get().length)) {
+            return true;
+        }
+        response.failed(home.loop, new BrokerError.Overloaded(Resource.JOURNAL_RESERVE, user));
         return false;
     }
 
@@ -147,8 +170,12 @@ public final class TopologyWriter {
         var declared = routingSpec(spec).with(ownership);
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            if (spec.durable() && !chargeReserve(session,
+                    ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
+                return;
+            }
             long bytes = HeapSizeEstimator.ofExchange(declared);
-            if (!charge(session, bytes, spec.name(), response)) {
+            if (!charge(session, new Named(Kind.EXCHANGE, spec.name()), bytes, spec.name(), response)) {
                 return;
             }
             home.counters.increment(Counter.EXCHANGES);
@@ -158,7 +185,8 @@ public final class TopologyWriter {
                     applied.table().withDefaultAlternate(spec.name(), host.policies().alternateOf(spec.name())),
                     List.of(), List.of());
         }
-        apply(outcome, spec.durable() ? ExchangeDeclared.of(host.name(), spec) : null, false, Kind.EXCHANGE,
+        apply(outcome, spec.durable() ? ExchangeDeclared.of(host.name(), spec, session.principal().id()) : null, false,
+                Kind.EXCHANGE,
                 spec.name(), response);
     }
 
@@ -194,9 +222,14 @@ public final class TopologyWriter {
         if (refuse(host.partition().checkBinding(session, spec, isNew), response)) {
             return;
         }
-        TopologyRecord record = isDurable(published.get(), binding) ? Bound.of(host.name(), effective) : null;
+        TopologyRecord record =
+                isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
+        if (isNew && record != null && !chargeReserve(session, record::encode, response)) {
+            return;
+        }
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            if (charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
+            if (charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
+                    response)) {
                 home.counters.increment(Counter.BINDINGS);
                 publish(applied, record);
                 host.onBound(binding);
@@ -298,12 +331,12 @@ public final class TopologyWriter {
         home.counters.add(Counter.EXCHANGES, -applied.deletedExchanges().size());
         home.counters.add(Counter.BINDINGS, -applied.removedBindings().size());
         RoutingTable<QueueProxy> before = published.get();
-        applied.removedBindings().forEach(binding -> budget.release(TopologyBudget.bytesOf(binding, before)));
-        applied.deletedExchanges().forEach(exchange -> budget.release(HeapSizeEstimator.ofExchange(exchange.spec())));
+        applied.removedBindings().forEach(budget::release);
+        applied.deletedExchanges().forEach(exchange -> budget.release(new Named(Kind.EXCHANGE, exchange.name())));
         for (Binding binding : applied.removedBindings()) {
             if (isDurable(before, binding)) {
                 durable = true;
-                append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec())));
+                append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec(), null)));
             }
         }
         for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
@@ -439,6 +472,12 @@ public final class TopologyWriter {
     private void create(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+        boolean owned = options.exclusive() || options.deletedWithConnection();
+        boolean durable = options.durable() && !owned;
+        if (durable && !chargeReserve(session, () -> TopologyRecord.QueueDeclared
+                .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
+            return;
+        }
         if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
@@ -460,16 +499,15 @@ public final class TopologyWriter {
                 + (bound == null
                         ? 0
                         : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
-        if (!charge(session, bytes, spec.name(), response)) {
+        if (!checkCapacity(session, bytes, spec.name(), response)) {
             releaseQuotas(user.id());
             return;
         }
-        boolean owned = options.exclusive() || options.deletedWithConnection();
         LoopContext context = owned ? session.context() : nextContext();
         long id = host.newQueueId();
-        boolean durable = options.durable() && !owned;
         CapacityAccount account = host.newAccount(spec, context.loop);
-        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
+        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account,
+                holderOf(user.id(), spec)),
                 host.queueHost(context.loop.index()));
         queue.configure(host.settings());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
@@ -478,7 +516,6 @@ public final class TopologyWriter {
             record = declared(proxy);
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.journal().tryAppend(record)) {
-                budget.release(bytes);
                 releaseQuotas(user.id());
                 if (home.journal().state().isFinal()) {
                     response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
@@ -488,6 +525,7 @@ public final class TopologyWriter {
                 return;
             }
         }
+        budget.charge(new Named(Kind.QUEUE, spec.name()), session.holder(), TopologyBudget.bytesOf(spec, options));
         publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
         home.counters.increment(Counter.QUEUES);
         proxy.run(home.loop, proxy::open);
@@ -498,6 +536,7 @@ public final class TopologyWriter {
         }
         if (bound != null) {
             Binding initial = BindingFactory.of(bound.binding(spec.name()));
+            budget.charge(initial, session.holder(), TopologyBudget.bytesOf(initial, published.get()));
             publishBinding(requireApplied(published.get().bind(initial), initial), initial);
         }
         if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
@@ -516,7 +555,8 @@ public final class TopologyWriter {
     /** Adds a binding that a rule requires, even beyond the memory limit. A queue has at most one. */
     void bindUnlimited(Binding binding) {
         if (published.get().bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            budget.restore(TopologyBudget.bytesOf(binding, published.get()));
+            budget.restore(binding, budget.userOf(new Named(Kind.QUEUE, binding.destination())),
+                    TopologyBudget.bytesOf(binding, published.get()));
             publishBinding(applied, binding);
         }
     }
@@ -524,7 +564,10 @@ public final class TopologyWriter {
     /** Publishes a new binding whose memory has been charged. */
     private void publishBinding(RoutingTableUpdateResult.Applied<QueueProxy> applied, Binding binding) {
         home.counters.increment(Counter.BINDINGS);
-        publish(applied, isDurable(published.get(), binding) ? Bound.of(host.name(), binding.toSpec()) : null);
+        publish(applied,
+                isDurable(published.get(), binding)
+                        ? Bound.of(host.name(), binding.toSpec(), budget.userOf(binding))
+                        : null);
         host.onBound(binding);
     }
 
@@ -541,6 +584,10 @@ public final class TopologyWriter {
                 proxy.ownership());
     }
 
+    private Holder holderOf(@Nullable String user, QueueSpec queue) {
+        return host.holder().user(user == null ? "" : user).address(queue.name());
+    }
+
     private LoopContext nextContext() {
         LoopContext context = contexts[nextLoop];
         nextLoop = (nextLoop + 1) % contexts.length;
@@ -551,7 +598,8 @@ public final class TopologyWriter {
         LoopContext context = nextContext();
         QueueOptions options = each.optionsWith(host.filters());
         CapacityAccount account = host.newAccount(each.spec(), context.loop);
-        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account),
+        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account,
+                holderOf(each.declaredBy(), each.spec())),
                 host.queueHost(context.loop.index()));
         queue.configure(host.settings());
         return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));
@@ -562,7 +610,7 @@ public final class TopologyWriter {
         QueueProxy listed = published.get().queue(queue.name());
         if (listed != null && listed.queue() == queue) {
             host.slowConsumerSettings().removed(listed);
-            budget.release(TopologyBudget.bytesOf(queue.spec(), queue.options()));
+            budget.release(new Named(Kind.QUEUE, queue.name()));
             releaseQuotas(listed.declaredBy());
             if (published.get()
                     .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {

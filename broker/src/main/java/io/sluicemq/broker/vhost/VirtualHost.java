@@ -12,17 +12,20 @@ import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
+import io.sluicemq.broker.capacity.AddressRateLimits;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.memory.Budget;
-import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
@@ -32,6 +35,7 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
@@ -54,7 +58,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class VirtualHost implements RoutingView {
 
-    private final HostShares shares;
+    private final Holder holder;
+
     private final String name;
     private final String nodeId;
     private final HostPlacement placement;
@@ -86,6 +91,8 @@ public final class VirtualHost implements RoutingView {
     private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
     private final SnapshotRef<@Nullable CapacityAccount> account;
 
+    /** The parent of the deferral queues of a limited host. */
+    private final CapacityAccount deferredAccount;
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
     /** A persistent map, so that declaring an exchange does not copy the others. */
@@ -94,6 +101,8 @@ public final class VirtualHost implements RoutingView {
     private final Set<String> deletedExchanges = new HashSet<>();
 
     private final TopicAccountRegistry topicAccounts;
+    private final AddressRateLimits addressRates;
+    private final PublishRateLimit publishRate;
     private final MulticastRecount recount;
     final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
     private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
@@ -107,15 +116,15 @@ public final class VirtualHost implements RoutingView {
             TopologyRecord.HostPlaced placed, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits,
             BrokerConfig config,
             ConcurrentCounter queueIds, PerNameCounter queuesByUser) {
-        this.shares = new HostShares(home.memory.budget());
         this.queuesByUser = queuesByUser;
         this.name = placed.host();
+        this.holder = Holder.virtualHost(name);
         this.placement = new HostPlacement(this, contexts, placed);
         this.nodeId = HostPlacement.publicId(placed.secret()) + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         topologyListeners.add(events);
-        this.xa = new XaBranchRegistry(name, home, contexts, shares.of(Budget.XA), queueIds::getAndIncrement);
+        this.xa = new XaBranchRegistry(name, home, contexts, share(Resource.XA_MEMORY), queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
         this.contexts = contexts;
@@ -129,14 +138,19 @@ public final class VirtualHost implements RoutingView {
                 ownLimits == null
                         ? null
                         : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, ownLimits));
+        this.deferredAccount = newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                DeferralQueue.totalLimits(ownLimits == null ? AddressLimits.UNLIMITED : ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop, limits));
+        this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop);
+        this.publishRate = new PublishRateLimit("virtual host '" + name + "'", usage.publishRate());
         this.recount = new MulticastRecount(this, home.loop);
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
-        this.topology = new TopologyWriter(this, home, contexts, table, new TopologyBudget(shares.of(Budget.TOPOLOGY)));
+        this.topology =
+                new TopologyWriter(this, home, contexts, table, new TopologyBudget(share(Resource.TOPOLOGY_MEMORY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
 
@@ -167,12 +181,26 @@ public final class VirtualHost implements RoutingView {
         return placement;
     }
 
-    public HostShares shares() {
-        return shares;
+    /** Returns this virtual host's share of a part of the heap. May be called from any thread. */
+    public Share share(Resource resource) {
+        return home.memory.budget().of(resource).share(holder);
+    }
+
+    /** The parent of all holders of resources in this virtual host. */
+    public Holder holder() {
+        return holder;
     }
 
     public ResourceQuotas usage() {
         return usage;
+    }
+
+    public PublishRateLimit publishRate() {
+        return publishRate;
+    }
+
+    public AddressRateLimits addressRates() {
+        return addressRates;
     }
 
     PerNameCounter queuesByUser() {
@@ -244,8 +272,16 @@ public final class VirtualHost implements RoutingView {
         return account() != null;
     }
 
+    /** Changes the limits of a host that has an account. Call on the home loop. */
+    public void sizeLimits(AddressLimits limits) {
+        requireNonNull(account()).limits(limits);
+        deferredAccount.limits(DeferralQueue.totalLimits(limits));
+    }
+
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) ? account() : null;
+        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) || account() == null
+                ? account()
+                : deferredAccount;
         return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
                 settings.get().limitsOf(queue));
     }
@@ -488,6 +524,7 @@ public final class VirtualHost implements RoutingView {
             routesChanged();
         }
         topicAccounts.settings(next);
+        addressRates.settings(next);
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
         exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
         slowConsumerSettings.settings(next, table.get());

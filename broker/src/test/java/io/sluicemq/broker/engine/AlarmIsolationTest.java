@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.testkit.PagingFault;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -52,6 +53,7 @@ class AlarmIsolationTest {
     }
 
     private void scheduleUntilBlocked(TestClient client, String queue) {
+        PagingFault.inject(broker.engine, queue);
         long tomorrow = client.loop.currentTimeMillis() + TimeUnit.DAYS.toMillis(1);
         publishUntilBlocked(client, 200, () -> persistent("", queue, "m").notBefore(tomorrow));
     }
@@ -72,6 +74,7 @@ class AlarmIsolationTest {
         for (int i = 0; i < 20; i++) {
             producer.declaresDurable("f" + i, Map.of());
             producer.binds("amq.fanout", "f" + i);
+            PagingFault.inject(broker.engine, "f" + i);
         }
         publishUntilBlocked(producer, 20, () -> persistent("amq.fanout", "", "m"));
         assertOnlyTheProducerIsBlocked();
@@ -148,6 +151,7 @@ class AlarmIsolationTest {
             TestClient next = broker.connect(i % 2);
             String queue = "q" + i;
             next.declaresDurable(queue, Map.of());
+            PagingFault.inject(broker.engine, queue);
             publishUntilBlocked(next, 50, () -> persistent("", queue, "m").notBefore(tomorrow));
         }
         assertOnlyTheProducerIsBlocked();
@@ -286,6 +290,9 @@ class AlarmIsolationTest {
     private void fillDisk() {
         broker.disk.setCapacityBytes(broker.disk.usedBytes() + (100 << 10));
         publishUntilBlocked(producer, 1, () -> persistent("", "q", "x".repeat(4_000)));
+        while (broker.states.isEmpty()) { // without a producer, the queue's share does not stop a publish
+            producer.publishes(persistent("", "q", "x".repeat(4_000)));
+        }
         assertThat(producer.publishesConfirmed(persistent("", "q", "parked")).done).isFalse();
     }
 

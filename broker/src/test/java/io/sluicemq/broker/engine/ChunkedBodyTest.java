@@ -236,7 +236,7 @@ class ChunkedBodyTest {
         start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(704 << 10)).withAddressSettings(
                 new AddressSettings(List.of(AddressRule.of("q")
                         .with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)))));
-        broker.engine.blockedPublishDisk().limit(88 << 10);
+        broker.engine.blockedPublishDisk().capacity(88 << 10);
         client.publishes(JournaledTestBroker.persistent("q", "first"));
         List<Boolean> outcomes = new ArrayList<>();
         for (int i = 0; i < 20; i++) {

@@ -6,7 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.List;
@@ -19,19 +19,19 @@ import org.junit.jupiter.api.Test;
 class ConnectionMemoryTest {
 
     private final JournaledTestBroker broker = JournaledTestBroker.fresh(2);
-    private final SharedBudget memory = broker.engine.connectionMemory();
+    private final ResourceLedger memory = broker.engine.connectionMemory();
     private final TestClient client = broker.connect(0);
 
     @Test
     void shouldRefuseOnlyTheLargeHolderAndReleaseEverythingOnClose() {
-        memory.limit(1 << 20);
+        memory.capacity(1 << 20);
         client.does(() -> IntStream.range(0, 2000).forEach(i -> client.client.openChannel()));
-        client.does(() -> assertThat(client.client.openChannel()).isInstanceOf(BrokerError.LimitReached.class));
+        client.does(() -> assertThat(client.client.openChannel()).isInstanceOf(BrokerError.Overloaded.class));
 
-        TestClient bystander = broker.connect(1);
+        TestClient bystander = broker.connectNamed(1, "bystander");
         long before = memory.used();
         TestConsumer consumer = bystander.consumes(bystander.declares("q", Map.of()), 0);
-        assertThat(memory.used()).isBetween(before + 1, memory.limit());
+        assertThat(memory.used()).isBetween(before + 1, memory.capacity());
         bystander.<Void>asks(consumer.port::cancel).result();
         assertThat(memory.used()).isEqualTo(before);
 

@@ -401,7 +401,7 @@ class ConsumerFilterTest {
         for (TestConsumer browser : browsers) {
             taker.<Void>asks(reply -> browser.port.cancel(reply)).result();
         }
-        assertThat(broker.messageBytes()).isLessThanOrEqualTo(before + 1000);
+        assertThat(broker.messageBytes()).isLessThanOrEqualTo(before + 10_000); // with the index directories that they opened
     }
 
     @Test

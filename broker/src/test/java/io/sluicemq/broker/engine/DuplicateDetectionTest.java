@@ -7,15 +7,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.base.Bound;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -168,7 +171,7 @@ class DuplicateDetectionTest {
 
         broker = broker.crashAndReopen(); // a test client fails when it is asked to close
         deleteVirtualHost("/");
-        assertThat(broker.engine.context(0).memory.budget().of(Budget.DUPLICATE_IDS).used()).isZero();
+        assertThat(broker.engine.context(0).memory.budget().of(Resource.DUPLICATE_IDS).used()).isZero();
         if (restart) {
             crash();
         } else {
@@ -249,6 +252,31 @@ class DuplicateDetectionTest {
             assertThat(
                     client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result())
                     .isOne();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "amq.topic"})
+    void shouldKeepAnIdWhileManyTopicsFillTheCache(String exchange) {
+        broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(1 << 20));
+        client = broker.connect(1);
+        Map.of("q", "q", "devices", "device.#").forEach((queue, key) -> {
+            client.declaresDurable(queue, Map.of());
+            client.<Void>asks(reply -> client.client.topology()
+                    .bind(new BindingSpec("amq.topic", queue, false, key, Map.of()), reply));
+        });
+        long evicted = Bound.DUPLICATE_IDS.count();
+        DuplicateId id = DuplicateId.of("id");
+        client.publishesConfirmed(TestBroker.persistent(exchange, "q", "m").duplicateId(id)).result();
+
+        IntStream.range(0, 1500)
+                .forEach(i -> client.publishes(TestBroker.persistent("amq.topic", "device." + i, "m").duplicateId(id)));
+
+        assertThat(Bound.DUPLICATE_IDS.count()).isGreaterThan(evicted);
+        for (int restarts = 0; restarts < 2; restarts++) {
+            client.publishesConfirmed(TestBroker.persistent(exchange, "q", "m").duplicateId(id)).result();
+            assertThat(client.depth("q")).isOne();
+            crash();
         }
     }
 }

@@ -14,6 +14,7 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -44,6 +45,7 @@ class HeldTopicsTest {
             new JournaledTestBroker.Setup(2).withAddressSettings(new AddressSettings(List.of(
                     limit("amq.link.#", AddressFullPolicy.PAGE, 8),
                     limit("full", AddressFullPolicy.BLOCK, 2),
+                    AddressRule.of("t.paced").with(AddressConfigKeys.MAX_PUBLISH_RATE, 1L),
                     limit("t.limited", AddressFullPolicy.BLOCK, 2)))));
 
     private final TestClient client = broker.connect(1);
@@ -229,5 +231,17 @@ class HeldTopicsTest {
         client.does(() -> old.close(false));
 
         assertThat(openReceiver().heldTopics()).containsExactly(topic);
+    }
+
+    @Test
+    void shouldHoldOnlyTheTopicThatExceedsItsRate() {
+        InboundStream stream = overdraw("unlimited", "t.paced", "t.free");
+        receive(stream, "t.free").result();
+        broker.advanceMillis(2800);
+        assertThat(stream.heldTopics()).containsExactly("t.paced");
+        assertThat(stream.describeHeldTopics()).contains("max-publish-rate 1 of topic 't.paced'");
+
+        broker.advanceMillis(200);
+        assertThat(stream.heldTopics()).isEmpty();
     }
 }

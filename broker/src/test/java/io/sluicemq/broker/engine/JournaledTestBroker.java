@@ -1,5 +1,6 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -98,12 +99,13 @@ final class JournaledTestBroker extends TestBroker {
     }
 
     static JournaledTestBroker open(Setup setup) {
-        return open(setup, new SimulatedDisk(), 0);
+        return open(setup, new SimulatedDisk(), new ManualLoopGroup(1));
     }
 
-    private static JournaledTestBroker open(Setup setup, SimulatedDisk disk, long sinceNanos) {
+    private static JournaledTestBroker open(Setup setup, SimulatedDisk disk, ManualLoopGroup before) {
         ManualLoopGroup loops = new ManualLoopGroup(setup.loops);
-        loops.advance(Math.max(0, sinceNanos - loops.nanoTime()));
+        loops.advance(before.nanoTime() - loops.nanoTime());
+        loops.stepWallClock(before.currentTimeMillis() - loops.currentTimeMillis());
         ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
         try {
             RecoveredBrokerState store = RecoveredBrokerState.open(disk, setup.options, workers);
@@ -120,7 +122,7 @@ final class JournaledTestBroker extends TestBroker {
 
     JournaledTestBroker crashAndReopen(RandomGenerator random, Loss loss) {
         disk.crash(random, loss);
-        return open(setup, disk, loops.nanoTime());
+        return open(setup, disk, loops);
     }
 
     /** Shuts down gracefully and restarts. */
@@ -131,7 +133,7 @@ final class JournaledTestBroker extends TestBroker {
     JournaledTestBroker stopAndReopen(Setup next) {
         checkpoint();
         store.close();
-        return open(next, disk, loops.nanoTime());
+        return open(next, disk, loops);
     }
 
     void checkpoint() {
@@ -218,7 +220,12 @@ final class JournaledTestBroker extends TestBroker {
 
     /** Returns the number of retained message records, counted once per queue. */
     long retainedRecords() {
-        return log().segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum();
+        return log().segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedRecords).sum() - indexBlocks();
+    }
+
+    long indexBlocks() {
+        return IntStream.range(0, loops.size()).mapToLong(i -> engine.context(i).counters.get(Counter.INDEX_BLOCKS))
+                .sum();
     }
 
     /** Returns the message memory in use, including indexes. */

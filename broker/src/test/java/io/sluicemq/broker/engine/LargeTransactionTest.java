@@ -249,7 +249,7 @@ class LargeTransactionTest {
         BrokerSession.Transaction first = transaction;
         client.does(() -> transaction = client.client.beginTransaction());
         publish(false, 0);
-        assertThat(commit().error()).isInstanceOf(BrokerError.LimitReached.class);
+        assertThat(commit().error()).isInstanceOf(BrokerError.Overloaded.class);
         client.<Void>asks(first::commit).result();
         publish(false, 0);
         commit().result();

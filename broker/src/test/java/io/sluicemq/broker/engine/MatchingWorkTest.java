@@ -6,7 +6,8 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Expensive selectors yield to other work, and are refused above the work limit. */
+/** Expensive selectors yield to other work, which never changes their result. */
 class MatchingWorkTest {
 
     private record CostlyFilter(Every filter, long fixedCost, String text) implements MessageFilter {
@@ -64,7 +65,7 @@ class MatchingWorkTest {
 
     /** The first half of the messages is a partly paged backlog; the second half arrives in one iteration. */
     @ParameterizedTest
-    @ValueSource(longs = {3 << 20, MessageFilter.MAX_COST})
+    @ValueSource(longs = {3 << 20, MessageFilter.MAX_COST + 1})
     void shouldYieldBetweenEvaluationsAndDeliverEveryMatchInOrder(long cost) {
         client.declaresDurable("q", Map.of());
         List<Every> filters = List.of(new Every(5, 0), new Every(5, 1), new Every(5, 2));
@@ -89,72 +90,86 @@ class MatchingWorkTest {
         }
     }
 
+    private List<String> subscribeExpensively() {
+        List<String> queues = IntStream.range(0, 30).mapToObj(i -> "q" + i).toList();
+        queues.forEach(name -> client.binds("amq.fanout",
+                client.declares(name, Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)))));
+        broker.schedule = new SplittableRandom(1);
+        return queues;
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"publish", "transaction", "dead letter"})
+    void shouldRouteExactlyAndInOrderWhileSelectorsAreEvaluatedInSlices(String path) {
+        client.declares("source", Map.of("x-max-length", 0, "x-dead-letter-exchange", "amq.fanout"));
+        List<String> queues = subscribeExpensively();
+
+        runBounded(List.of(even), () -> {
+            var transaction = client.client.beginTransaction();
+            transaction.publish(message("amq.fanout", "", "m0"));
+            transaction.rollback();
+            for (String text : List.of("m1", "m2", "m3", "m4")) {
+                switch (path) {
+                    case "publish" -> client.client.producers().publish(message("amq.fanout", "", text), null);
+                    case "transaction" -> transaction.publish(message("amq.fanout", "", text));
+                    default -> client.client.producers().publish(message("", "source", text), null);
+                }
+            }
+            transaction.commit(Callback.always(() -> {}));
+        });
+
+        assertThat(queues).allSatisfy(name -> assertThat(client.consumes(name, 0).texts()).containsExactly("m2", "m4"));
+    }
+
     @Test
-    void shouldLeaveMessageInQueueIfSelectorExceedsTheLimit() {
-        client.declares("q", Map.of());
-        Every filter = new Every(1, 0);
-        TestConsumer consumer = consume(filter, MessageFilter.MAX_COST + 1);
-        client.does(() -> consumer.port.limit(1));
+    void shouldNotLetACheapMessageOvertakeOneThatIsBeingRouted() {
+        client.binds("amq.fanout", client.declares("plain", Map.of()));
+        subscribeExpensively();
 
-        client.does(() -> publish(0, 1));
+        client.does(() -> {
+            client.client.producers().publish(message("amq.fanout", "", "m1"), null);
+            client.client.producers().publish(message("", "plain", "m2"), null);
+        });
 
-        assertThat(filter.looks).isZero();
-        assertThat(client.depth("q")).isEqualTo(1);
-        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isEqualTo(1);
+        assertThat(client.consumes("plain", 0).texts()).containsExactly("m1", "m2");
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void shouldLeaveAnExpensiveSelectorToItsSubscriptionAlsoAfterARestart(boolean consumerFilters) {
-        client.declaresDurable("q", Map.of("x-filter", "" + MessageFilter.MAX_COST / 2));
-        client.does(() -> publish(0, 600));
-        assertThat(even.looks).as("evaluations without a consumer").isOne();
+    void shouldFailAPublishWhoseSessionClosesDuringRouting(boolean transacted) {
+        subscribeExpensively();
+        TestClient leaving = broker.connect(0);
 
-        broker = broker.stopAndReopen();
-        client = broker.connect(0);
-        TestConsumer consumer = consume(consumerFilters ? new Every(1, 0) : null, 1);
-        broker.schedule = new SplittableRandom(1);
-        runBounded(List.of(even), () -> consumer.port.limit(1000));
-
-        assertThat(consumer.texts()).isEqualTo(IntStream.range(0, 300).mapToObj(n -> "m" + 2 * n).toList());
-        assertThat(client.depth("q")).isZero();
-    }
-
-    @Test
-    void shouldShareOneBudgetAmongAllQueuesOfALoop() {
-        List<String> queues = IntStream.range(0, 30).mapToObj(i -> "q" + i).toList();
-        queues.forEach(name -> client.binds("amq.fanout",
-                client.declares(name, Map.of("x-filter", "" + MessageFilter.MAX_COST))));
-        broker.schedule = new SplittableRandom(1);
-
-        runBounded(List.of(even), () -> List.of("m1", "m2", "m3", "m5")
-                .forEach(text -> client.client.producers().publish(message("amq.fanout", "", text), null)));
-
-        assertThat(queues).allSatisfy(name -> {
-            assertThat(client.gets(name).message().body()).asString().isEqualTo("m2");
-            assertThat(client.gets(name)).isNull();
+        var result = leaving.<Void>asks(reply -> {
+            if (transacted) {
+                var transaction = leaving.client.beginTransaction();
+                transaction.publish(message("amq.fanout", "", "m2"));
+                transaction.commit(reply);
+            } else {
+                leaving.publish(message("amq.fanout", "", "m2"), reply);
+            }
+            leaving.client.close(Callback.always(() -> {}));
         });
+
+        assertThat(result.error()).isInstanceOf(BrokerError.Unavailable.class);
+        assertThat(client.depth("q0")).isZero();
+        assertThat(broker.messageBytes()).isZero();
     }
 
-    @Test
-    void shouldDeadLetterOnlyInTheSubscriptionWhoseSelectorExceedsTheLimit() {
-        client.binds("amq.fanout", client.declares("plain", Map.of()));
-        client.declares("dead", Map.of());
-        client.binds("amq.fanout", client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1),
-                "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead")));
-
-        client.publishesConfirmed(message("amq.fanout", "", "m0")).result();
-
-        assertThat(List.of("plain", "q", "dead")).map(client::depth).containsExactly(1L, 0L, 1L);
-        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isOne();
+    private void refuseFirstMessage() {
+        var delivery = client.gets("q");
+        client.does(() -> {
+            delivery.explainRejection("refused");
+            delivery.settle(Outcome.REJECTED);
+        });
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"none", "crash", "stop"})
-    void shouldHoldAnUnroutableDeadLetterWhoseSelectorExceedsTheLimit(String restart) {
-        client.declaresDurable(
-                "q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1), "x-dead-letter-exchange", "amq.fanout"));
+    void shouldHoldARefusedMessageWhoseDeadLetterIsUnroutable(String restart) {
+        client.declaresDurable("q", Map.of("x-dead-letter-exchange", "amq.fanout"));
         client.publishesConfirmed(TestBroker.persistent("", "q", "m0")).result();
+        refuseFirstMessage();
         client.declaresDurable("syncs-the-mark", Map.of());
         for (int i = 0; i < 2 && !restart.equals("none"); i++) {
             broker = restart.equals("crash") ? broker.crashAndReopen() : broker.stopAndReopen();
@@ -173,8 +188,9 @@ class MatchingWorkTest {
                 .with(MAX_SIZE_BYTES, 10L)
                 .with(ADDRESS_FULL_POLICY, AddressFullPolicy.FAIL);
         reload(toDead, tooSmall);
-        client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)));
+        client.declares("q", Map.of());
         client.publishesConfirmed(message("", "q", "m0")).result();
+        refuseFirstMessage();
 
         reload();
         reload(toDead);
@@ -218,19 +234,5 @@ class MatchingWorkTest {
         });
 
         assertThat(client.depth("dead")).isEqualTo(100);
-    }
-
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void shouldTreatAMessageOverTheLimitAsAMatchWithoutADeadLetterAddress(boolean consumerFilters) {
-        client.declares("q", Map.of("x-filter", "" + (MessageFilter.MAX_COST + 1)));
-
-        client.publishesConfirmed(message("", "q", "m0")).result();
-
-        assertThat(broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isOne();
-        TestConsumer consumer = consume(consumerFilters ? new Every(1, 0) : null, 1);
-        client.does(() -> consumer.port.limit(1));
-        assertThat(consumer.texts()).containsExactly("m0");
-        assertThat(even.looks).isZero();
     }
 }

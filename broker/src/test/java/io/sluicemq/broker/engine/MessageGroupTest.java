@@ -8,10 +8,15 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.base.Bound;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages of a group go to one consumer, in their order. */
 class MessageGroupTest {
@@ -192,5 +197,56 @@ class MessageGroupTest {
         TestConsumer second = after.consumes("q", 0);
         assertThat(first.texts()).containsExactly("a1");
         assertThat(second.texts()).containsExactly("b1", "b2");
+    }
+
+    private void publishGroups(int from, int to) {
+        client.does(() -> IntStream.range(from, to)
+                .forEach(i -> client.client.producers().publish(grouped("q", "g" + i, "" + i, false), null)));
+    }
+
+    private TestConsumer accepting() {
+        TestConsumer consumer = client.consumes("q", 0);
+        consumer.onDelivery = (to, delivery) -> {
+            to.port.written(delivery.windowBytes());
+            delivery.settle(Outcome.ACCEPTED);
+        };
+        return consumer;
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldShareNewGroupsWithAConsumerThatJoinsLate(boolean byHeader) {
+        client.declares("q", byHeader ? Map.of("qpid.group_header_key", "header") : Map.of());
+        accepting();
+        publishGroups(0, 6000);
+        TestConsumer second = accepting();
+
+        publishGroups(6000, 6200);
+        publishGroups(0, 1000);
+
+        assertThat(second.deliveries).hasSize(100);
+    }
+
+    @Test
+    void shouldEvictOnlyItsOldestSettledGroupsWhenMemoryIsShort() {
+        declares();
+        var topology = broker.engine.context(0).memory.budget().of(Resource.TOPOLOGY_MEMORY);
+        long used = topology.used();
+        long evicted = Bound.MESSAGE_GROUPS.count();
+        topology.capacity(used + (64 << 10));
+        TestConsumer unsettled = client.consumes("q", 1);
+        publishes("a1");
+        TestConsumer busy = accepting();
+
+        IntStream.range(0, 100).forEach(i -> publishGroups(10 * i, 10 * i + 10));
+        publishes("a2");
+
+        assertThat(busy.deliveries).hasSize(1000);
+        assertThat(topology.used()).isLessThan(used + (32 << 10));
+        assertThat(Bound.MESSAGE_GROUPS.count() - evicted).isGreaterThan(500);
+        cancels(busy);
+        cancels(unsettled);
+        unsettled.settles(0, Outcome.ACCEPTED);
+        assertThat(topology.used()).isEqualTo(used);
     }
 }

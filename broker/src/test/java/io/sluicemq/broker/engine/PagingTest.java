@@ -16,6 +16,7 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.PagingFault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -121,6 +122,7 @@ class PagingTest {
         producer = broker.connect(0);
         taker = broker.connect(1);
         producer.declaresDurable("q", Map.of());
+        PagingFault.inject(broker.engine); // the index stays in memory and leaves none for the messages
         publish("q", 0, 2000);
         List<Delivery> held = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
@@ -292,7 +294,9 @@ class PagingTest {
         RecordingCallback<Long> purged = producer.asks(reply -> producer.client.topology().purgeQueue("q", reply));
         assertThat(purged.done).isFalse();
         assertThat(producer.depth("q")).isZero();
-        while (!purged.done) {
+        for (int steps = 0; steps < 100_000 && !purged.done; steps++) {
+            broker.workers.step("journal-reader-0"); // the purge reads the index
+            broker.workers.step("journal-housekeeper");
             broker.stepWriter();
         }
         assertThat(purged.result()).isEqualTo(70_000);
@@ -307,7 +311,7 @@ class PagingTest {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
         RecordingCallback<Long> purged = producer.asksLater(reply -> producer.client.topology().purgeQueue("q", reply));
-        for (int turns = 0; turns < 1000 && !purged.done; turns++) {
+        for (int turns = 0; turns < 100_000 && !purged.done; turns++) {
             for (int i = 0; i < 2; i++) {
                 broker.loops.get(i).runIteration();
                 broker.workers.runAll();
@@ -404,7 +408,7 @@ class PagingTest {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 8000);
         producer.does(() -> producer.client.producers().addBufferedBytes(1 << 20));
-        assertThat(producer.lowCalls).isEqualTo(1);
+        assertThat(producer.lowCalls).isEqualTo(producer.recoveredCalls + 1);
         TestConsumer consumer = holds(taker, "q", 0);
         assertThat(consumer.deliveries.size()).isBetween(64, 2100);
         int settled = 0;

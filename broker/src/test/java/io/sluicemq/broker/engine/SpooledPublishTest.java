@@ -121,7 +121,7 @@ class SpooledPublishTest {
 
     @Test
     void shouldCountPublishesBeyondTheAllowanceAgainstTheConnection() {
-        broker.engine.blockedPublishDisk().limit(16 * 200_000);
+        broker.engine.blockedPublishDisk().capacity(16 * 200_000);
         fill(100, blocks("q", 1));
         assertThat(broker.engine.blockedPublishDisk().used()).isBetween(150_000L, 200_000L);
         assertThat(producer.chargedBytes()).isGreaterThan(producer.parkedBytes() - 200_000);

@@ -107,6 +107,15 @@ class TestBroker {
         return client;
     }
 
+    /** Connects as {@code guest} under a name of its own. All other connections of a user count as one holder. */
+    TestClient connectNamed(int loop, String name) {
+        TestClient client = new TestClient(this, loops.get(loop));
+        SessionSpec spec =
+                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), name, "test", "test", client);
+        client.client = client.<BrokerSession>asks(reply -> engine.connect(spec, client.loop, reply)).result();
+        return client;
+    }
+
     RecordingCallback<BrokerSession> connecting(TestClient client, String virtualHost, String identity,
             UserPrincipal user) {
         return client.asks(reply -> engine.connect(
@@ -232,6 +241,7 @@ class TestBroker {
         boolean mayBeClosed;
         String closedFor;
         boolean awaitsInputMemory;
+        boolean requestsTimeOut;
         Runnable onSpill = () -> {};
 
         TestClient(TestBroker broker, ManualLoop loop) {
@@ -378,6 +388,11 @@ class TestBroker {
                 throw new AssertionError("unexpected close request: " + reason);
             }
             closedFor = reason;
+        }
+
+        @Override
+        public boolean requestsTimeOut() {
+            return requestsTimeOut;
         }
 
         @Override

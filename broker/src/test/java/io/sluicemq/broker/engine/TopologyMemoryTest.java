@@ -7,6 +7,8 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import java.util.Collections;
@@ -26,6 +28,10 @@ class TopologyMemoryTest {
 
     private long used() {
         return broker.engine.topologyMemory().used();
+    }
+
+    private long usedByGuest() {
+        return broker.engine.topologyMemory().share(Holder.virtualHost("/").user("guest")).used();
     }
 
     private RecordingCallback<Void> bind(String exchange, String key, Map<String, Object> arguments) {
@@ -50,26 +56,26 @@ class TopologyMemoryTest {
     @CsvSource({"queue, 250", "large queue, 5", "large exchange, 5", "large binding, 5", "nested binding, 5",
         "long pattern, 25"})
     void shouldRefuseOnlyTheFloodingConnectionAndRecoverWhatWasAccepted(String kind, int attempts) {
-        broker.engine.topologyMemory().limit(LIMIT);
+        broker.engine.topologyMemory().capacity(LIMIT);
         client.declaresDurable("q", Map.of());
         for (int i = 0; i < attempts; i++) {
             declare(kind, "n" + i);
         }
 
-        assertThat(declare(kind, "last").error()).isInstanceOfSatisfying(BrokerError.LimitReached.class,
-                error -> assertThat(error.resource()).isEqualTo("bytes of topology memory"));
-        broker.connect(1).declaresDurable("bystander", Map.of());
+        assertThat(declare(kind, "last").error()).isInstanceOfSatisfying(BrokerError.Overloaded.class,
+                error -> assertThat(error.resource()).isEqualTo(Resource.TOPOLOGY_MEMORY));
+        broker.connectNamed(1, "bystander").declaresDurable("bystander", Map.of());
         long accepted = used();
         assertThat(accepted).isBetween(LIMIT / 2, LIMIT);
 
         broker = broker.crashAndReopen();
-        assertThat(used()).isEqualTo(accepted);
+        assertThat(usedByGuest()).isEqualTo(accepted);
         broker = broker.stopAndReopen();
-        broker.engine.topologyMemory().limit(1);
+        broker.engine.topologyMemory().capacity(1);
         client = broker.connect(0);
         declare(kind, "n0").result();
-        assertThat(declare(kind, "last").error()).isInstanceOf(BrokerError.LimitReached.class);
-        assertThat(used()).isEqualTo(accepted);
+        assertThat(declare(kind, "last").error()).isInstanceOf(BrokerError.Overloaded.class);
+        assertThat(usedByGuest()).isEqualTo(accepted);
     }
 
     @Test

@@ -14,11 +14,11 @@ import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.session.XaSession.EndMode;
 import io.sluicemq.api.session.XaSession.StartMode;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.memory.Budget;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -111,7 +111,7 @@ class TransactedReplyTest {
         request(done -> xa.end(XID, EndMode.SUCCESS, done));
         if (prepare) {
             request(done -> xa.prepare(XID, done));
-            assertThat(broker.engine.context(0).memory.budget().of(Budget.XA).used()).isPositive();
+            assertThat(broker.engine.context(0).memory.budget().of(Resource.XA_MEMORY).used()).isPositive();
         }
         assertThat(replies.texts()).isEmpty();
         assertThat(broker.messageBytes()).isEqualTo(reply("r").sizeBytes() + 2048); // the reply and the branch

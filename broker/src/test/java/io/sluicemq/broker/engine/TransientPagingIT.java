@@ -457,19 +457,22 @@ class TransientPagingIT {
         assertNothingIsLeft();
     }
 
-    @Test
-    void shouldBlockPublishersWhileTheDiskIsFullAndResume() {
+    /** With some free space, the queue stops at its share before the journal is full. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 64 << 10})
+    void shouldBlockPublishersWhileTheDiskIsFullAndResume(int freeBytes) {
         open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withDiskFreeLimitBytes(8 << 10))
                 .withMemory(BUDGET));
         producer.declares("q", Map.of());
-        broker.disk.setCapacityBytes(broker.disk.usedBytes() + (64 << 10));
+        broker.disk.setCapacityBytes(broker.disk.usedBytes() + freeBytes);
         int sent = 0;
         while (sent < 6000) {
             publish("q", sent, sent + 500);
             sent += 500;
             broker.advanceMillis(600);
         }
-        assertThat(broker.states.getLast().kind()).isEqualTo(JournalState.Kind.FULL);
+        assertThat(broker.log().state().kind())
+                .isEqualTo(freeBytes == 0 ? JournalState.Kind.FULL : JournalState.Kind.OPEN);
         assertThat(producer.lowCalls).isGreaterThan(producer.recoveredCalls);
         assertThat(broker.messageBytes()).isGreaterThan(BUDGET);
         assertThat(producer.depth("q")).isEqualTo(sent);
@@ -695,7 +698,8 @@ class TransientPagingIT {
         long first = broker.log().segmentUsage().getFirst().start();
         broker.disk.failReads(true);
         broker.advanceMillis(1200);
-        assertThat(producer.depth("stays")).isZero();
+        // The messages in index blocks expire when those can be read again.
+        assertThat(producer.depth("stays") + producer.depth("dead")).isLessThan(50);
         assertThat(producer.depth("dead")).isLessThan(50);
         broker.disk.failReads(false);
         producer.<Long>asks(reply -> producer.client.topology().purgeQueue("goes", reply)).result();

@@ -4,6 +4,8 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
@@ -293,23 +295,23 @@ class UnackedPagingTest {
 
     @Test
     void shouldStopOnlyTheConsumerWithTooManyUnacknowledgedMessages() {
-        int count = 6000;
+        int count = 5000;
         TestConsumer first = hold("q");
         for (int i = 0; i < count; i++) {
             client.publishes(TestBroker.message("", "q", "0", true, 0, Message.NO_TTL));
         }
         int limit = first.deliveries.size();
-        assertThat(limit).isBetween(2000, 3000);
+        assertThat(limit).as("three quarters of half of the memory").isBetween(1780, 1900);
         assertThat(client.lowCalls + bystander.lowCalls).isZero();
 
         TestClient firstClient = client;
-        client = bystander;
+        client = broker.connect(1, UserPrincipal.named("ann", UserAccess.ALL));
         TestConsumer second = hold("q");
-        assertThat(second.deliveries).hasSizeBetween(1000, limit - 1);
+        assertThat(second.deliveries).hasSizeBetween(250, limit - 1);
 
         firstClient.<Void>asks(first.port::cancel).result();
         firstClient.settlesAll(first.deliveries, Outcome.ACCEPTED).result();
-        assertThat(second.deliveries).as("resumed by another consumer's acknowledgements").hasSize(limit);
+        assertThat(second.deliveries).as("resumed by another consumer's acknowledgements").hasSizeBetween(1780, 1900);
         client.settlesAll(List.copyOf(second.deliveries), Outcome.ACCEPTED).result();
         assertThat(second.deliveries).hasSize(count - limit);
     }

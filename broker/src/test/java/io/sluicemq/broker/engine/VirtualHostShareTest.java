@@ -14,9 +14,9 @@ import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.session.XaSession.EndMode;
 import io.sluicemq.api.session.XaSession.StartMode;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.MemoryHolderTracker;
 import java.util.List;
@@ -75,7 +75,7 @@ class VirtualHostShareTest {
         for (int i = 0; i < 200; i++) {
             assertThat(prepare(client, null)).isEqualTo(Code.XA_RDONLY);
         }
-        assertThat(memory().of(Budget.XA).used()).isZero();
+        assertThat(memory().of(Resource.XA_MEMORY).used()).isZero();
         assertThat(broker.log().end()).isEqualTo(end);
     }
 
@@ -118,7 +118,7 @@ class VirtualHostShareTest {
             XaId xid = new XaId(i, "", "");
             ask(client, done -> xa.rollback(xid, done));
         }
-        assertThat(memory().of(Budget.XA).used()).isZero();
+        assertThat(memory().of(Resource.XA_MEMORY).used()).isZero();
     }
 
     @ParameterizedTest
@@ -130,7 +130,7 @@ class VirtualHostShareTest {
         TestClient flooder = withQueue(broker.connect(0));
         flooder.does(() -> IntStream.range(0, 2500)
                 .forEach(i -> flooder.client.producers().publish(numbered.apply(i), null)));
-        assertThat(memory().of(sequences ? Budget.PRODUCER_SEQUENCES : Budget.DUPLICATE_IDS).used())
+        assertThat(memory().of(sequences ? Resource.PRODUCER_SEQUENCES : Resource.DUPLICATE_IDS).used())
                 .isBetween(50_000L, 64L << 10);
 
         for (int restarts = 0; restarts < 2; restarts++) {
@@ -143,8 +143,8 @@ class VirtualHostShareTest {
 
     @Test
     void shouldLeaveTopologyAndConnectionMemoryToAnotherVirtualHost() {
-        broker.engine.topologyMemory().limit(1 << 20);
-        broker.engine.connectionMemory().limit(1 << 20);
+        broker.engine.topologyMemory().capacity(1 << 20);
+        broker.engine.connectionMemory().capacity(1 << 20);
         UserPrincipal guest = UserPrincipal.named("guest", UserAccess.ALL);
         for (int i = 0; i < 200; i++) {
             TestClient client = new TestClient(broker, broker.loops.get(0));

@@ -16,11 +16,11 @@ import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.session.XaSession.EndMode;
 import io.sluicemq.api.session.XaSession.StartMode;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
@@ -130,7 +130,7 @@ class XaTransactionTest {
         assertThat(inDoubt()).isEmpty();
         assertThat(broker.retainedRecords()).isZero();
         assertThat(broker.counters().unsettledMessages()).isZero();
-        assertThat(broker.engine.context(0).memory.budget().of(Budget.XA).used()).isZero();
+        assertThat(broker.engine.context(0).memory.budget().of(Resource.XA_MEMORY).used()).isZero();
         for (String queue : List.of("a", "b", "in")) { // an empty paged index also uses memory
             client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
         }
@@ -325,7 +325,7 @@ class XaTransactionTest {
             expect(i < 6 ? Code.XA_OK : Code.XAER_RMERR, done -> xa.start(xid, StartMode.NEW, 0, done));
         }
         client.does(xa::close);
-        assertThat(broker.engine.context(0).memory.budget().of(Budget.XA).used()).isZero();
+        assertThat(broker.engine.context(0).memory.budget().of(Resource.XA_MEMORY).used()).isZero();
     }
 
     @Test
@@ -432,7 +432,7 @@ class XaTransactionTest {
     @Test
     void shouldChargeAnAssociationThatOutlivesItsBranch() {
         use(JournaledTestBroker.open(SETUP));
-        broker.engine.connectionMemory().limit((broker.engine.connectionMemory().used() + 1024) * 16 / 15 + 1);
+        broker.engine.connectionMemory().capacity((broker.engine.connectionMemory().used() + 1024) * 100 / 76);
         expect(Code.XA_OK, done -> xa.start(XID, StartMode.NEW, 1, done));
         broker.advanceMillis(100);
         expect(Code.XA_RBTIMEOUT, done -> xa.prepare(XID, done));

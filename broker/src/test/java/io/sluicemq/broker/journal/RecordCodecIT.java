@@ -284,7 +284,7 @@ class RecordCodecIT {
     @Property(tries = 50)
     void shouldRejectACorruptTopologyRecord(
             @ForAll("tables") Map<String, Object> arguments, @ForAll Random random) {
-        assertSafe(TOPOLOGY, new TopologyRecord.Bound("h", "s", "d", true, "k", arguments).encode(), random);
+        assertSafe(TOPOLOGY, new TopologyRecord.Bound("h", "s", "d", true, "k", arguments, null).encode(), random);
     }
 
     // ---- arbitrary input

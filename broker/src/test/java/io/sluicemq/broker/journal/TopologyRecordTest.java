@@ -38,17 +38,17 @@ class TopologyRecordTest {
                         "01" + "0201000000000000" + "09" + "012f" + "0171" + "03616e6e" + "00"),
                 Arguments.of(new TopologyRecord.QueueDeleted(258), "02" + "0201000000000000"),
                 Arguments.of(
-                        new TopologyRecord.ExchangeDeclared("h", "e", "topic", true, false, true, Map.of()),
+                        new TopologyRecord.ExchangeDeclared("h", "e", "topic", true, false, true, Map.of(), null),
                         "03" + "05" + "0168" + "0165" + "05746f706963" + "00"),
                 Arguments.of(
-                        new TopologyRecord.ExchangeDeclared("h", "e", "topic", false, true, false, Map.of()),
+                        new TopologyRecord.ExchangeDeclared("h", "e", "topic", false, true, false, Map.of(), null),
                         "03" + "02" + "0168" + "0165" + "05746f706963" + "00"),
                 Arguments.of(new TopologyRecord.ExchangeDeleted("h", "e"), "04" + "0168" + "0165"),
                 Arguments.of(
-                        new TopologyRecord.Bound("h", "s", "d", true, "k.#", Map.of()),
+                        new TopologyRecord.Bound("h", "s", "d", true, "k.#", Map.of(), null),
                         "05" + "01" + "0168" + "0173" + "0164" + "036b2e23" + "00"),
                 Arguments.of(
-                        new TopologyRecord.Unbound(new TopologyRecord.Bound("h", "s", "d", false, "", Map.of())),
+                        new TopologyRecord.Unbound(new TopologyRecord.Bound("h", "s", "d", false, "", Map.of(), null)),
                         "06" + "00" + "0168" + "0173" + "0164" + "00" + "00"));
     }
 
@@ -92,7 +92,7 @@ class TopologyRecordTest {
     void shouldRoundTripEveryArgumentType(Object value, String hex) throws MalformedRecordException {
         Map<String, Object> arguments = new LinkedHashMap<>();
         arguments.put("v", value);
-        byte[] bytes = new TopologyRecord.Bound("", "", "", false, "", arguments).encode();
+        byte[] bytes = new TopologyRecord.Bound("", "", "", false, "", arguments, null).encode();
         assertThat(HexFormat.of().formatHex(bytes)).isEqualTo("05" + "00" + "00000000" + "01" + "0176" + hex);
         TopologyRecord.Bound read = (TopologyRecord.Bound) TopologyRecord.decode(ByteBuffer.wrap(bytes));
         assertThat(read.arguments()).containsOnlyKeys("v");
@@ -110,9 +110,9 @@ class TopologyRecordTest {
 
     @Test
     void shouldNestSixtyFourDeepAndNoDeeper() throws MalformedRecordException {
-        TopologyRecord deepest = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", nested(63)));
+        TopologyRecord deepest = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", nested(63)), null);
         assertThat(TopologyRecord.decode(ByteBuffer.wrap(deepest.encode()))).isEqualTo(deepest);
-        TopologyRecord tooDeep = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", nested(64)));
+        TopologyRecord tooDeep = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", nested(64)), null);
         assertThatThrownBy(tooDeep::encode).isInstanceOf(IllegalArgumentException.class);
         byte[] bytes = HexFormat.of().parseHex("05" + "00" + "00000000" + "01" + "00" + "0d01".repeat(64) + "00");
         assertThatThrownBy(() -> TopologyRecord.decode(ByteBuffer.wrap(bytes)))
@@ -122,7 +122,7 @@ class TopologyRecordTest {
 
     @Test
     void shouldRejectUnsupportedTypes() {
-        TopologyRecord record = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", new StringBuilder()));
+        TopologyRecord record = new TopologyRecord.Bound("", "", "", false, "", Map.of("k", new StringBuilder()), null);
         assertThatThrownBy(record::encode)
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessage("unsupported argument type java.lang.StringBuilder");

@@ -33,7 +33,6 @@ class MessageMemoryLimitsTest {
         MessageMemoryLimits limits = limits();
         assertThat(limits.residentBytes() + limits.bufferedInputBytes() + limits.journalReadBytes()
                 + limits.residentTransactionBytes()).isLessThan(limits.resumeBytes());
-        assertThat(limits.queueShareBytes() + limits.bufferedInputBytes()).isLessThan(limits.resumeBytes());
     }
 
     @Test

@@ -31,6 +31,6 @@ class RecoveredVirtualHostTest {
     }
 
     private static Bound binding(String key) {
-        return new Bound("/", "amq.direct", "orders", false, key, Map.of());
+        return new Bound("/", "amq.direct", "orders", false, key, Map.of(), null);
     }
 }

@@ -33,6 +33,7 @@ import io.sluicemq.management.http.resource.MessageHttpRoutes;
 import io.sluicemq.management.http.resource.MessageImportHttpRoutes;
 import io.sluicemq.management.http.resource.MessageOperationHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
+import io.sluicemq.management.http.resource.SessionHttpRoutes;
 import io.sluicemq.management.http.resource.TopicHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
@@ -135,6 +136,7 @@ public final class HttpApi {
         routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server, links).routes());
         routes.addAll(links.routes());
         routes.addAll(new XaHttpRoutes(broker).routes());
+        routes.addAll(new SessionHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
         routes.addAll(new HistoryHttpRoutes(broker, server).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());
@@ -172,6 +174,14 @@ public final class HttpApi {
          * @throws ApiException if the body is too large or the memory budget is exhausted
          */
         byte[] read();
+
+        /**
+         * Waits for the request's turn. Call once, before {@link #read}.
+         *
+         * @param user null if the request has no login
+         * @throws ApiException if the user or source address keeps too many requests running
+         */
+        default void admit(@Nullable String user) {}
     }
 
     /**
@@ -237,6 +247,7 @@ public final class HttpApi {
                 || !SMALL_BODY.matcher(headers.getOrDefault("content-length", "0")).matches()) {
             login(request);
         }
+        request.body().admit(null);
         return leader.forward(request);
     }
 
@@ -265,6 +276,9 @@ public final class HttpApi {
         CsrfGuard.check(request);
         if (route.method().equals("PUT")) { // other methods refer to existing names, and a connection's can be longer
             match.path().forEach(ApiRequest::checkLength);
+        }
+        if (login != null || !request.rawPath().startsWith("/health/")) { // probes never wait behind other requests
+            request.body().admit(login == null ? null : login.user().name());
         }
         // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The listen address and resource limits of the HTTP server.
  *
  * @param port 0 for an ephemeral port
- * @param maxConnections further connections wait in the accept queue
+ * @param maxConnections further connections wait in the accept queue, and replace idle ones
  * @param maxRequests maximum concurrent requests; further ones wait briefly, then get a 503
  * @param maxRequestBytes maximum request body size
  * @param requestTimeout timeout for receiving a request, and for an idle connection

@@ -3,6 +3,11 @@ package io.sluicemq.management.http;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
@@ -31,6 +36,7 @@ import org.eclipse.jetty.http.HttpStatus;
 import org.eclipse.jetty.http.UriCompliance;
 import org.eclipse.jetty.io.Connection;
 import org.eclipse.jetty.io.Content;
+import org.eclipse.jetty.io.EofException;
 import org.eclipse.jetty.io.ssl.SslConnection;
 import org.eclipse.jetty.server.ConnectionFactory;
 import org.eclipse.jetty.server.ConnectionMetaData;
@@ -38,7 +44,6 @@ import org.eclipse.jetty.server.Connector;
 import org.eclipse.jetty.server.Handler;
 import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.HttpConnectionFactory;
-import org.eclipse.jetty.server.NetworkConnectionLimit;
 import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.server.Server;
@@ -64,7 +69,7 @@ import org.slf4j.LoggerFactory;
 public final class HttpServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
-    private static final int BACKLOG = 128;
+    private static final int BACKLOG = 1024;
     private static final long START_TIMEOUT_MILLIS = 10_000;
     private static final long MAX_DISCARD_BYTES = 64L << 20;
     private static final int MAX_HEADER_BYTES = 16 << 10;
@@ -81,7 +86,8 @@ public final class HttpServer implements AutoCloseable {
     private volatile HttpApi.@Nullable Responder api;
     private volatile @Nullable Server server;
     private volatile boolean closed;
-    private final Semaphore requestPermits;
+    private final HttpConnectionLimiter connections;
+    private final ResourceLedger requestPermits;
     private final Semaphore bodyBudgetKib;
     private final Map<Connection, Scheduler.Task> timeouts = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
@@ -95,7 +101,8 @@ public final class HttpServer implements AutoCloseable {
         this.socket = socket;
         this.firstClient = firstClient;
         this.tls = options.tls();
-        this.requestPermits = new Semaphore(options.maxRequests());
+        this.requestPermits = new ResourceLedger(Resource.HTTP_CONNECTIONS, options.maxRequests());
+        this.connections = new HttpConnectionLimiter(options.maxConnections());
         // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size.
         long largest = options.maxRequestBytes();
         this.bodyBudgetKib = new Semaphore(kibibytes(
@@ -192,7 +199,7 @@ public final class HttpServer implements AutoCloseable {
         connector.setIdleTimeout(options.requestTimeout().toMillis());
         connector.setAcceptQueueSize(64);
         connector.addBean(new TimeoutListener(connector));
-        jetty.addBean(new NetworkConnectionLimit(options.maxConnections(), connector));
+        connector.addBean(connections);
         jetty.addConnector(connector);
         jetty.setHandler(new RequestHandler());
         jetty.setErrorHandler(HttpServer::onMalformedRequest);
@@ -243,6 +250,10 @@ public final class HttpServer implements AutoCloseable {
                 throw new IllegalStateException("cannot reload the HTTP server certificate", e);
             }
         }
+    }
+
+    public ResourceUsage connectionUsage() {
+        return connections.usage();
     }
 
     /** Returns the bound port. */
@@ -318,21 +329,31 @@ public final class HttpServer implements AutoCloseable {
 
         @Override
         public boolean handle(Request request, Response response, Callback callback) throws Exception {
-            Request.addCompletionListener(request, failure -> resetTimeout(request, false));
+            Request.addCompletionListener(request, _ -> {
+                resetTimeout(request, false);
+                connections.awaitClient(request.getConnectionMetaData().getConnection());
+            });
+            connections.awaitClient(request.getConnectionMetaData().getConnection());
             RequestBody body = new RequestBody(request);
             ApiResponse result;
             if (body.isEmpty()) {
                 resetTimeout(request, true);
             }
             try {
-                body.acquirePermit();
                 result = respond(request, body);
             } catch (ApiException e) {
                 result = e.toResponse();
             } finally {
                 body.release();
             }
-            HttpResponseWriter.send(request, response, callback, body.discard(result));
+            if (connections.isFull()) {
+                result = result.withHeader("Connection", "close"); // busy connections take turns with new ones
+            }
+            try {
+                HttpResponseWriter.send(request, response, callback, body.discard(result));
+            } catch (IOException e) {
+                callback.failed(new EofException(e)); // the connection is gone, which Jetty need not log
+            }
             return true;
         }
     }
@@ -343,6 +364,7 @@ public final class HttpServer implements AutoCloseable {
         private final Request request;
         private final long length;
         private final InputStream in;
+        private @Nullable Share permits;
         private boolean hasPermit;
         private int reservedKib;
         private boolean read;
@@ -365,11 +387,27 @@ public final class HttpServer implements AutoCloseable {
             return length == 0;
         }
 
-        void acquirePermit() {
+        @Override
+        public void admit(@Nullable String user) {
+            connections.protect(request);
+            permits = requestPermits.share(user == null
+                    ? Holder.source(String.valueOf(Request.getRemoteAddr(request)))
+                    : new Holder(null, Holder.Kind.USER, user));
+            acquirePermit();
+        }
+
+        private void acquirePermit() {
+            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PERMIT_TIMEOUT_SECONDS);
+            Semaphore available = new Semaphore(0);
+            Runnable onAvailable = available::release;
             try {
-                hasPermit = requestPermits.tryAcquire(PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+                do {
+                    hasPermit = Objects.requireNonNull(permits).acquireOrWait(1, onAvailable);
+                } while (!hasPermit && available.tryAcquire(deadline - System.nanoTime(), TimeUnit.NANOSECONDS));
             } catch (InterruptedException e) {
                 throw ApiException.interrupted();
+            } finally {
+                requestPermits.cancelWait(onAvailable);
             }
             if (!hasPermit) {
                 throw ApiException.busy("too many concurrent HTTP requests");
@@ -379,7 +417,7 @@ public final class HttpServer implements AutoCloseable {
         private void releasePermit() {
             if (hasPermit) {
                 hasPermit = false;
-                requestPermits.release();
+                Objects.requireNonNull(permits).release(1);
             }
         }
 
@@ -397,10 +435,13 @@ public final class HttpServer implements AutoCloseable {
             if (request.getLength() > options.maxRequestBytes()) {
                 throw tooLarge();
             }
+            boolean admitted = hasPermit;
             releasePermit(); // a slow upload must not block other requests
             byte[] bytes = readFully();
             resetTimeout(request, true);
-            acquirePermit();
+            if (admitted) {
+                acquirePermit();
+            }
             return bytes;
         }
 

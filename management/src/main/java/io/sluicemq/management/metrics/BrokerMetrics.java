@@ -15,6 +15,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.users.IdentityProviderStatus;
+import io.sluicemq.base.Bound;
 import io.sluicemq.management.metrics.MetricDefinition.Source;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,7 +40,8 @@ final class BrokerMetrics {
 
     static final List<MetricDefinition> ALL = Stream.of(
             counters(), broker(), messages(), producers(), memory(), clients(), loops(), journal(), queues(),
-            addresses(), policies(), BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
+            addresses(), policies(), ResourceMetrics.ALL, BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream)
+            .toList();
 
     private BrokerMetrics() {}
 
@@ -137,18 +139,6 @@ final class BrokerMetrics {
                         single(data -> data.broker().topologyBytes())),
                 gauge("sluicemq_topology_limit_bytes", "Memory limit for queues, exchanges and bindings.",
                         single(data -> data.broker().topologyLimitBytes())),
-                gauge("sluicemq_vhost_share_used_bytes",
-                        "A virtual host's usage of a broker-wide budget: `topology`, `connections`, `xa`,"
-                                + " `transactions`, `unacknowledged`, `duplicate-ids`, `producer-sequences`,"
-                                + " `blocked-publishes` or `conversions`.",
-                        (data, points) -> data.broker().shares()
-                                .forEach(each -> points.add(each.usedBytes(), each.virtualHost(), each.budget())))
-                        .by("vhost", "budget"),
-                gauge("sluicemq_vhost_share_limit_bytes",
-                        "The usage of a budget that a virtual host can reach, given what the others use.",
-                        (data, points) -> data.broker().shares()
-                                .forEach(each -> points.add(each.limitBytes(), each.virtualHost(), each.budget())))
-                        .by("vhost", "budget"),
                 gauge("sluicemq_duplicate_id_bytes", "Estimated memory used by recent duplicate IDs.",
                         single(data -> data.broker().duplicateIdBytes())),
                 gauge("sluicemq_connection_memory_used_bytes",
@@ -163,6 +153,11 @@ final class BrokerMetrics {
                                 .isPresent() ? 1 : 0)),
                 counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),
+                counter("sluicemq_bound_evictions_total",
+                        "Items that this process evicted or discarded at an internal bound.",
+                        (_, points) -> Stream.of(Bound.values())
+                                .forEach(each -> points.add(each.count(), each.label())))
+                        .by("bound"),
                 gauge("sluicemq_message_id_alias_bytes",
                         "Memory used to correlate the replies of Core and AMQP 0-10 clients, at most 2 MiB.",
                         single(data -> data.server().messageIdAliasBytes())),

@@ -21,7 +21,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -32,12 +31,15 @@ import tools.jackson.databind.node.ObjectNode;
  */
 public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration timeout) {
 
+    static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_ALARM, NotReadyReason.JOURNAL_FULL);
+
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.open("/health/live", "200 if all event loops respond in time, else 503", this::live),
                 HttpRoute.open(
                         "/health/ready",
-                        "200 if the broker accepts messages, else 503 with the reasons", this::ready),
+                        "200 if the broker serves clients, also during an alarm, else 503 with the reasons",
+                        this::ready),
                 HttpRoute.open("/health/leader", "200 on the cluster's leader or a single broker, else 503",
                         this::leader),
                 HttpRoute.open(
@@ -56,10 +58,6 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
 
     /** Returns why this node accepts no messages, or only those of some producers; empty if it accepts all. */
     Set<NotReadyReason> notReadyReasons() {
-        return notReadyReasons(_ -> true);
-    }
-
-    private Set<NotReadyReason> notReadyReasons(Predicate<ResourceAlarmView> relevant) {
         Set<NotReadyReason> causes = EnumSet.noneOf(NotReadyReason.class);
         causes.addAll(server.notReadyReasons());
         if (!causes.contains(NotReadyReason.STOPPING)) {
@@ -67,19 +65,22 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
                     await(() -> broker.pingLoops().thenCompose(nothing -> broker.resourceAlarm()), Optional.empty());
             if (alarm.isEmpty()) {
                 causes.add(NotReadyReason.LOOPS_STUCK);
-            } else if (causes.isEmpty() && alarm.get().filter(relevant).isPresent()) {
-                causes.add(NotReadyReason.MEMORY_ALARM);
+            } else if (causes.isEmpty() && alarm.get().isPresent()) {
+                causes.add(alarm.get().get().memory() ? NotReadyReason.MEMORY_ALARM : NotReadyReason.JOURNAL_FULL);
             }
         }
         return causes;
     }
 
     private ApiResponse ready(ApiRequest call) {
-        // One tenant's alarm must not make a load balancer reject the others.
-        Set<NotReadyReason> causes = notReadyReasons(ResourceAlarmView::blocksAllProducers);
-        return causes.isEmpty()
-                ? ApiResponse.of(withProviderWarnings(withWarnings("ready", server.storageWarnings())))
-                : unavailable("not ready", causes);
+        // Only consumers can end an alarm, so a load balancer must keep sending them here.
+        Set<NotReadyReason> causes = notReadyReasons();
+        if (!ALARMS.containsAll(causes)) {
+            return unavailable("not ready", causes);
+        }
+        ObjectNode json = withProviderWarnings(withWarnings("ready", server.storageWarnings()));
+        causes.forEach(each -> json.withArrayProperty("warnings").add(reason(each, each.description())));
+        return ApiResponse.of(json);
     }
 
     private ApiResponse leader(ApiRequest call) {

@@ -15,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -27,14 +26,13 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
 
     private static final String CHECKS = "/api/health/checks/";
 
-    private static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_ALARM, NotReadyReason.JOURNAL_FULL);
-
     private static final Map<String, Integer> DAYS = Map.of("days", 1, "weeks", 7, "months", 30, "years", 365);
 
     public List<HttpRoute> routes() {
         List<HttpRoute> routes = new ArrayList<>();
         for (String name : List.of("alarms", "local-alarms")) {
-            routes.add(check(CHECKS + name, "a memory or disk alarm is active", _ -> failsFor(ALARMS::contains)));
+            routes.add(check(CHECKS + name, "a memory or disk alarm is active",
+                    _ -> failsFor(HealthHttpRoutes.ALARMS::contains)));
         }
         for (String path : List.of(CHECKS + "virtual-hosts", CHECKS + "is-in-service", "/api/healthchecks/node",
                 CHECKS + "metadata-store/initialized", CHECKS + "metadata-store/initialized/with-data")) {
@@ -78,14 +76,15 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
     private ObjectNode failsFor(Predicate<NotReadyReason> relevant) {
         List<NotReadyReason> found = probes.notReadyReasons().stream().filter(relevant).toList();
         ObjectNode json = result(found.stream().map(NotReadyReason::description).collect(Collectors.joining("; ")));
-        found.stream().filter(ALARMS::contains).forEach(alarm -> json.withArrayProperty("alarms").addObject()
-                .put("node", server.nodeName())
-                .put("resource", alarm == NotReadyReason.JOURNAL_FULL ? "disk" : "memory"));
+        found.stream().filter(HealthHttpRoutes.ALARMS::contains)
+                .forEach(alarm -> json.withArrayProperty("alarms").addObject()
+                        .put("node", server.nodeName())
+                        .put("resource", alarm == NotReadyReason.JOURNAL_FULL ? "disk" : "memory"));
         return json;
     }
 
     private ObjectNode inService() {
-        return failsFor(reason -> !ALARMS.contains(reason));
+        return failsFor(reason -> !HealthHttpRoutes.ALARMS.contains(reason));
     }
 
     private ObjectNode connectionLimit() {

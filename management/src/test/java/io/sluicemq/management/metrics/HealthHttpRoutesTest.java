@@ -103,15 +103,15 @@ class HealthHttpRoutesTest {
     }
 
     @Test
-    void shouldReportMemoryAlarmAsNotReadyWithoutDetails() {
+    void shouldReportMemoryAlarmAsAWarningWithoutDetails() {
         alarm = Optional.of(new ResourceAlarmView(
                 "messages take more than the budget of 64 MiB of ann's queue", 10, ResourceAlarmView.ALL_PRODUCERS,
                 true, false));
 
         assertThat(get("/health/live").status()).isEqualTo(200);
         ApiResponse ready = get("/health/ready");
-        assertThat(ready.status()).isEqualTo(503);
-        assertThat(text(ready)).isEqualTo("{\"status\":\"not ready\",\"reasons\":[{\"reason\":\"memory-alarm\","
+        assertThat(ready.status()).isEqualTo(200);
+        assertThat(text(ready)).isEqualTo("{\"status\":\"ready\",\"warnings\":[{\"reason\":\"memory-alarm\","
                 + "\"text\":\"a memory alarm is active\"}]}");
     }
 
@@ -121,6 +121,7 @@ class HealthHttpRoutesTest {
                 "no room on the disk of /var/lib/secret", 10, ResourceAlarmView.ALL_PRODUCERS, true, false));
         reasons = List.of(NotReadyReason.JOURNAL_FULL);
 
+        assertThat(get("/health/ready").status()).isEqualTo(200);
         assertThat(text(get("/health/ready"))).contains("journal-full").doesNotContain("memory", "secret");
     }
 

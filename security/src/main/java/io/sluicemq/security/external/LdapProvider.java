@@ -105,6 +105,12 @@ final class LdapProvider extends IdentityProvider {
         }
     }
 
+    /** During an outage, no login waits for its turn, so that it fails at once. */
+    @Override
+    protected int maxConcurrentLogins() {
+        return isUp() ? MAX_CONNECTIONS : Integer.MAX_VALUE;
+    }
+
     private Identity logIn(LDAPConnection connection, String loginName, String password) throws LDAPException {
         Entry user = findUser(connection, loginName);
         try {

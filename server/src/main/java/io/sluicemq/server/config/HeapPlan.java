@@ -41,7 +41,7 @@ record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long conn
         return new MessageMemoryLimits(messageBytes).worstCaseBytes() - messageBytes;
     }
 
-    /** For the broker's fixed state, management requests and the garbage collector. */
+    /** For the broker's fixed state, search indexes, management requests and the garbage collector. */
     long reserveBytes() {
         return RESERVE_BYTES + OptionType.percentOf(heapBytes, RESERVE_PERCENT);
     }

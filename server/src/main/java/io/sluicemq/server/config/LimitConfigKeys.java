@@ -12,15 +12,17 @@ public final class LimitConfigKeys {
     public static final Option<Integer> MAX_CONNECTIONS = Option.of(
             "max-connections",
             OptionType.INT,
-            "Maximum open connections per listener. Further connections are closed immediately.")
+            "Maximum open connections per listener. Further connections are closed immediately. By default, each"
+                    + " user reaches its share of file descriptors or connection memory first.")
             .withUnit("connections")
             .between(1, 1_000_000)
-            .defaultsTo(65_536);
+            .defaultsTo(1_000_000);
 
     public static final Option<Integer> MAX_UNAUTHENTICATED_CONNECTIONS = Option.of(
             "max-unauthenticated-connections",
             OptionType.INT,
-            "Maximum connections per listener that have not logged in. Further connections are closed immediately.")
+            "Maximum connections of all listeners that have not logged in. Further connections wait, and replace"
+                    + " idle ones.")
             .withUnit("connections")
             .between(1, 1_000_000)
             .defaultsTo(4_096);
@@ -29,16 +31,17 @@ public final class LimitConfigKeys {
             "handshake-timeout",
             OptionType.DURATION,
             "Maximum time for a new connection to log in and open a virtual host. OpenWire and Core connections may"
-                    + " wait longer, up to half of `max-unauthenticated-connections`.")
+                    + " wait longer, until a new connection needs their place.")
             .between(Duration.ofMillis(100), Duration.ofMinutes(10))
             .defaultsTo(Duration.ofSeconds(10));
 
     public static final Option<Integer> MAX_LOGIN_FAILURES = Option.of(
             "max-login-failures",
             OptionType.INT,
-            "Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,"
-                    + " only users who have logged in from that address before are accepted. After ten times as many"
-                    + " failures for one user name, its logins are delayed by a second.")
+            "Failed logins allowed per user name and client address (IPv6: per /64), as a burst and then per minute."
+                    + " An address with as many failing names, or five times as many failures, admits only users who"
+                    + " have logged in from it before. After ten times as many failures for one user name, its logins"
+                    + " are delayed by a second.")
             .between(1, 1_000_000)
             .defaultsTo(20);
 

@@ -29,7 +29,8 @@ public final class StorageConfigKeys {
     public static final Option<Long> DISK_FREE_LIMIT = Option.of(
             "disk-free-limit",
             OptionType.SIZE,
-            "Minimum free disk space. Below it producers are blocked; consumers are never blocked.")
+            "Minimum free disk space. Below it producers are blocked; consumers are never blocked. The"
+                    + " default is at most a sixteenth of the file system.")
             .atLeast(0L)
             .defaultsTo(64L << 20);
 
@@ -44,7 +45,8 @@ public final class StorageConfigKeys {
     public static final Option<Long> SEGMENT_SIZE = Option.of(
             "segment-size",
             OptionType.SIZE.where("a multiple of 4KiB", bytes -> bytes % 4096 == 0),
-            "Size of a journal segment file. Disk space is reclaimed one segment at a time.")
+            "Size of a journal segment file. Disk space is reclaimed one segment at a time, so the"
+                    + " default is at most 1/128 of the file system or of `max-size`, but at least 1MiB.")
             .between(1L << 20, 1L << 30)
             .defaultsTo(64L << 20);
 

@@ -123,6 +123,7 @@ public final class JournalLoader {
                     default -> throw new IllegalArgumentException("unknown storage.sync mode: " + config.sync());
                 };
         return JournalOptions.defaults()
+                .withBuffers(DirectMemoryPlan.ofProcess().journalBuffers(), JournalOptions.defaults().bufferBytes())
                 .withSync(sync)
                 .withSegmentBytes(config.segmentSize())
                 .withDiskFreeLimitBytes(config.diskFreeLimit())

@@ -2,7 +2,7 @@ package io.sluicemq.server.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.testkit.ManualLoop;
 import org.junit.jupiter.api.Test;
@@ -11,21 +11,25 @@ class HeapPlanTest {
 
     private static final long MIB = 1 << 20;
 
-    /** Sums the limits that the broker enforces. A new budget does not compile until it is counted here. */
+    /** Sums the limits that the broker enforces.  */
     private static long sumOfBudgets(HeapPlan plan) {
         MemoryBudget memory = new MemoryBudget(plan.messageBytes(), ManualLoop.single());
         long sum = memory.limits().maxUsedBytes();
-        for (Budget budget : Budget.values()) {
-            long limit = memory.of(budget).limit();
-            sum += switch (budget) {
-                case BLOCKED_PUBLISHES -> 0; // journal space
-                case TOPOLOGY -> plan.topologyBytes();
-                case CONNECTIONS -> plan.connectionBytes();
-                case DUPLICATE_IDS, PRODUCER_SEQUENCES -> limit;
-                case XA, TRANSACTIONS, UNACKNOWLEDGED, CONVERSIONS -> {
-                    assertThat(limit).isLessThan(plan.messageBytes());
+        for (ResourceUsage each : memory.resources().usage()) {
+            sum += switch (each.resource()) {
+                case MESSAGE_MEMORY, BLOCKED_PUBLISH_DISK -> 0; // counted above; journal space
+                case TOPOLOGY_MEMORY -> plan.topologyBytes();
+                case CONNECTION_MEMORY -> plan.connectionBytes();
+                case SEARCH_INDEX_MEMORY -> {
+                    assertThat(each.capacity()).isLessThan(plan.reserveBytes());
+                    yield 0; // a part of the reserve
+                }
+                case DUPLICATE_IDS, PRODUCER_SEQUENCES -> each.capacity();
+                case INPUT_MEMORY, XA_MEMORY, TRANSACTION_MEMORY, UNACKNOWLEDGED_MEMORY, CONVERSION_MEMORY -> {
+                    assertThat(each.capacity()).isLessThan(plan.messageBytes());
                     yield 0; // a part of message memory
                 }
+                default -> throw new AssertionError(each.resource() + " is not counted");
             };
         }
         return sum;

@@ -34,10 +34,10 @@ class HealthEndpointIT {
         return factory.newConnection();
     }
 
-    private static HttpTestClient.Response readyUntil(HttpTestClient http, int status) {
+    private static HttpTestClient.Response awaitWarnings(HttpTestClient http, boolean present) {
         return Awaitility.await()
                 .atMost(Duration.ofSeconds(30))
-                .until(() -> http.get("/health/ready"), response -> response.status() == status);
+                .until(() -> http.get("/health/ready"), response -> response.json().has("warnings") == present);
     }
 
     @Test
@@ -53,7 +53,7 @@ class HealthEndpointIT {
     }
 
     @Test
-    void shouldNotBeReadyWhileJournalIsFull() throws Exception {
+    void shouldStayReadyWhileJournalIsFull() throws Exception {
         try (SluiceMQ broker = start("""
                 data: %s
                 storage: {segment-size: 1MiB, max-size: 6MiB}
@@ -75,10 +75,11 @@ class HealthEndpointIT {
                 }
             });
 
-            HttpTestClient.Response full = readyUntil(http, 503);
-            assertThat(full.json().path("status").asString()).isEqualTo("not ready");
-            assertThat(full.json().path("reasons").size()).isEqualTo(1);
-            assertThat(full.json().path("reasons").get(0).path("reason").asString()).isEqualTo("journal-full");
+            HttpTestClient.Response full = awaitWarnings(http, true);
+            assertThat(full.status()).isEqualTo(200);
+            assertThat(full.json().path("status").asString()).isEqualTo("ready");
+            assertThat(full.json().path("warnings").size()).isEqualTo(1);
+            assertThat(full.json().path("warnings").get(0).path("reason").asString()).isEqualTo("journal-full");
             assertThat(full.http().body()).doesNotContain(dir.toString());
             assertThat(http.get("/health/live").status()).isEqualTo(200);
             PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());
@@ -92,7 +93,7 @@ class HealthEndpointIT {
                 taken += message == null ? 0 : 1;
             }
             publisher.waitForConfirmsOrDie(30_000);
-            readyUntil(http, 200);
+            awaitWarnings(http, false);
         }
     }
 

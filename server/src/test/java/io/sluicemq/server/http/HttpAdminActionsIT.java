@@ -100,6 +100,11 @@ class HttpAdminActionsIT {
         assertThat(http.put("/api/queues/%2F/another", "{}").status()).isEqualTo(201);
         assertThat(http.get("/api/vhost-limits/%2F").http().body()).isEqualTo("[]");
 
+        assertThat(http.put("/api/vhost-limits/%2F/max-publish-rate", "{\"value\":0}").status()).isEqualTo(400);
+        assertThat(http.put("/api/vhost-limits/%2F/max-publish-rate", "{\"value\":7}").status()).isEqualTo(204);
+        assertThat(http.get("/api/vhost-limits/%2F").http().body()).contains("\"max-publish-rate\":7");
+        assertThat(http.delete("/api/vhost-limits/%2F/max-publish-rate").status()).isEqualTo(204);
+
         assertThat(http.put("/api/vhost-limits/%2F/max-wishes", "{\"value\":1}").status()).isEqualTo(400);
         assertThat(http.put("/api/vhost-limits/%2F/max-message-size", "{\"value\":0}").status()).isEqualTo(400);
         assertThat(http.put("/api/vhost-limits/nowhere/max-queues", "{\"value\":1}").status()).isEqualTo(404);

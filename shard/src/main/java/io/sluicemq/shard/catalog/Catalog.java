@@ -5,6 +5,7 @@ import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardRequestException;
+import io.sluicemq.base.Bound;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -136,6 +137,7 @@ public record Catalog(
     Catalog deleteCopiesBefore(String virtualHost, long epoch) {
         Map<String, Long> next = new HashMap<>(deletions);
         if (next.size() >= MAX_DELETIONS) {
+            Bound.VIRTUAL_HOST_DELETIONS.reached("the catalog", 1);
             next.remove(Collections.min(deletions.entrySet(), Map.Entry.comparingByValue()).getKey());
         }
         next.put(virtualHost, epoch);

@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -87,6 +88,8 @@ public final class CatalogReplica implements PlacementView {
     private final List<Waiter> waiters = new ArrayList<>();
     /** The targets of the moves that were open at a restart. A restored catalog may have lost their commits. */
     private final Set<String> unheardTargets = new TreeSet<>();
+    /** The shards that have reported a backup set since this start. A shard stops reporting it once it serves. */
+    private final Set<String> restoredPeers = ConcurrentHashMap.newKeySet();
     private volatile LocalShard state;
     private volatile @Nullable LocalShard applied;
     private volatile Map<String, ShardStatus> statuses = Map.of();
@@ -118,7 +121,11 @@ public final class CatalogReplica implements PlacementView {
         network.serve(WRITE,
                 (_, body) -> submit(() -> CatalogJson.encode(write(CatalogJson.decode(body, Catalog.class)))));
         network.serve(STATUS, (shard, body) -> submit(() -> {
-            peers.computeIfAbsent(shard, Peer::new).status = CatalogJson.decode(body, ShardStatus.class);
+            ShardStatus status = CatalogJson.decode(body, ShardStatus.class);
+            peers.computeIfAbsent(shard, Peer::new).status = status;
+            if (!status.backupSet().isEmpty()) {
+                restoredPeers.add(shard);
+            }
             return EMPTY;
         }));
         network.addListener(new ShardNetwork.Listener() {
@@ -210,6 +217,8 @@ public final class CatalogReplica implements PlacementView {
                 return subject + shard + " is not connected" + advice;
             } else if (!other.backupSet().isEmpty() && !other.backupSet().equals(own.backupSet())) {
                 return subject + shard + " from " + other.backupSet() + advice;
+            } else if (other.backupSet().isEmpty() && !restoredPeers.contains(shard)) {
+                return subject + shard + " is not restored" + advice;
             }
         }
         return null;

@@ -43,6 +43,11 @@ public interface Disk {
         return list().stream().anyMatch(entry -> entry.name().equals(name));
     }
 
+    /** Whether the file may be renamed and overwritten instead of deleted, because no backup or link refers to it. */
+    default boolean isReusable(String name) {
+        return false;
+    }
+
     /** Whether another node may take over from the durable data, in which case clients must see no other data. */
     default boolean isReplicated() {
         return false;

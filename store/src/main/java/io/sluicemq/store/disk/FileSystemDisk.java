@@ -3,8 +3,11 @@ package io.sluicemq.store.disk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -12,6 +15,8 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** A {@link Disk} backed by a real directory. Do not interrupt its callers: that closes the file channel. */
 public final class FileSystemDisk implements Disk {
@@ -24,6 +29,16 @@ public final class FileSystemDisk implements Disk {
 
     private static final int WRITEBACK_BYTES = 512 << 10;
     private static final int PAGE_BYTES = 64 << 10; // the largest in common use
+
+    private static final Logger LOG = LoggerFactory.getLogger(FileSystemDisk.class);
+
+    /** File locks lie beyond the data, because some file systems enforce them. */
+    private static final long FIRST_LOCK_OFFSET = 1L << 62;
+
+    /** Within one JVM, overlapping file locks fail, even shared ones. So attempts take turns, and ranges differ. */
+    private static final Object LOCKING = new Object();
+
+    private static long nextLockOffset = FIRST_LOCK_OFFSET;
 
     private final Path directory;
 
@@ -68,6 +83,38 @@ public final class FileSystemDisk implements Disk {
     @Override
     public DiskFile openReadOnly(String name) throws IOException {
         return new OpenFile(name, FileChannel.open(directory.resolve(name), StandardOpenOption.READ));
+    }
+
+    /** Opens a file for reading. Until it is closed, it is not {@linkplain #isReusable reusable} in any process. */
+    public DiskFile openProtected(String name) throws IOException {
+        FileChannel channel = FileChannel.open(directory.resolve(name), StandardOpenOption.READ);
+        synchronized (LOCKING) {
+            try {
+                channel.lock(nextLockOffset++, 1, true);
+            } catch (IOException e) {
+                LOG.debug("Locking {} failed; a file system without locks reuses no files", name, e);
+            }
+        }
+        if (!exists(name)) { // renamed before the lock was granted
+            channel.close();
+            throw new NoSuchFileException(directory.resolve(name).toString());
+        }
+        return new OpenFile(name, channel);
+    }
+
+    @Override
+    public boolean isReusable(String name) {
+        Path file = directory.resolve(name);
+        synchronized (LOCKING) {
+            try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
+                // In this order, because a backup creates its link before it releases its lock.
+                return channel.tryLock(FIRST_LOCK_OFFSET, FIRST_LOCK_OFFSET - 1, false) != null
+                        && Files.getAttribute(file, "unix:nlink").equals(1);
+            } catch (IOException | OverlappingFileLockException | UnsupportedOperationException e) {
+                LOG.debug("{} is not reusable: {}", file, e.toString());
+                return false;
+            }
+        }
     }
 
     @Override

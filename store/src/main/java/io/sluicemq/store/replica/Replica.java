@@ -250,11 +250,11 @@ public final class Replica implements AutoCloseable {
         }
     }
 
-    /** Returns the current state for another node's {@link #install}. Uses one file descriptor per file. */
+    /** Returns the current state for another node's {@link #install}. */
     public SnapshotSource openSnapshot() throws IOException {
         synchronized (markerLock) {
             flush();
-            return new LocalSnapshot(directory.disk, marker);
+            return directory.openSnapshot(marker);
         }
     }
 

@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -23,10 +24,14 @@ import org.jspecify.annotations.Nullable;
  * temporary name made from its ID.
  */
 final class ReplicaDirectory {
+    /** Only very small segments reach this between two markers. */
+    private static final int MAX_UNSYNCED_FILES = 24;
+
     final Disk disk;
 
     private final Map<String, ReplicaFile> files = new TreeMap<>();
     private final List<ReplicaFile> deleted = new ArrayList<>();
+    private final List<LocalSnapshot> snapshots = new ArrayList<>();
     private long nextFileId;
 
     /** The disk operations that one marker requires. */
@@ -45,6 +50,9 @@ final class ReplicaDirectory {
 
     /** Replaces the table with the files of a stored marker and deletes all others. */
     synchronized void reset(List<ReplicaFile> current, long nextId) throws IOException {
+        for (LocalSnapshot snapshot : List.copyOf(snapshots)) {
+            snapshot.close();
+        }
         files.clear();
         nextFileId = nextId;
         Set<String> kept = new HashSet<>();
@@ -64,6 +72,32 @@ final class ReplicaDirectory {
         if (!file.storedName.equals(storedName)) {
             disk.rename(file.storedName, storedName);
             file.storedName = storedName;
+            snapshots.forEach(each -> each.onRenamed(file.id, storedName));
+        }
+    }
+
+    /** The marker must be the latest one, and its changes must be published. */
+    synchronized LocalSnapshot openSnapshot(ReplicaMarker marker) {
+        snapshots.add(new LocalSnapshot(this, marker));
+        return snapshots.getLast();
+    }
+
+    synchronized void onSnapshotClosed(LocalSnapshot snapshot) {
+        snapshots.remove(snapshot);
+    }
+
+    private synchronized void beforeDeletion(ReplicaFile file) throws IOException {
+        for (LocalSnapshot snapshot : snapshots) {
+            snapshot.beforeDeletion(file.id);
+        }
+    }
+
+    private void limitOpenFiles() throws IOException {
+        List<ReplicaFile> open = files.values().stream().filter(ReplicaFile::isOpen).toList();
+        for (int i = 0; i <= open.size() - MAX_UNSYNCED_FILES; i++) {
+            try (DiskFile file = Objects.requireNonNull(open.get(i).takeUnsynced())) {
+                file.sync();
+            }
         }
     }
 
@@ -74,6 +108,7 @@ final class ReplicaDirectory {
             return false;
         }
         if (file == null) { // only CREATE is valid without a file
+            limitOpenFiles();
             files.put(entry.name(), ReplicaFile.create(disk, nextFileId++, entry.name()));
             return true;
         }
@@ -141,6 +176,9 @@ final class ReplicaDirectory {
 
     /** Call after writing the marker. Renames come first, so that a concurrent backup finds a complete journal. */
     void publish(Changes changes) throws IOException {
+        for (ReplicaFile file : changes.deleted) {
+            beforeDeletion(file);
+        }
         for (Map.Entry<ReplicaFile, String> rename : changes.renamed.entrySet()) {
             store(rename.getKey(), rename.getValue());
         }

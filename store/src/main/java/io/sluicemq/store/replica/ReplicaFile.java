@@ -134,6 +134,10 @@ final class ReplicaFile {
         extend(writable(), size);
     }
 
+    boolean isOpen() {
+        return unsynced != null;
+    }
+
     /** Returns the handle that the caller must sync and close, or null if nothing has changed. */
     @Nullable
     DiskFile takeUnsynced() {

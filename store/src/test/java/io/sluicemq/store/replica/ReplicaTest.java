@@ -237,6 +237,32 @@ class ReplicaTest {
         assertThat(joiner.files.content(FILE)).isEqualTo(content);
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {LocalSnapshot.MAX_OPEN_FILES, LocalSnapshot.MAX_OPEN_FILES + 1})
+    void shouldKeepOnlyAFewDeletedFilesOpenForASnapshot(int deleted) throws IOException {
+        List<String> names = new ArrayList<>();
+        for (int i = 0; i < 50; i++) {
+            names.add("checkpoint-%016d".formatted(i));
+            epoch.disk().create(TEMP).write(ByteBuffer.wrap(new byte[] {(byte) i}), 0);
+            epoch.disk().rename(TEMP, names.getLast());
+        }
+        SnapshotSource snapshot = node.replica.openSnapshot();
+        for (String name : names.subList(0, deleted)) {
+            epoch.disk().delete(name);
+        }
+        node.replica.flush();
+        Node joiner = new Node();
+
+        if (deleted > LocalSnapshot.MAX_OPEN_FILES) {
+            assertThatThrownBy(() -> joiner.replica.install(snapshot)).hasMessageContaining("has been deleted");
+            joiner.replica.install(node.replica.openSnapshot());
+        } else {
+            joiner.replica.install(snapshot);
+            assertThat(joiner.files.content(names.getFirst())).containsExactly(0);
+        }
+        assertThat(joiner.files.content(names.getLast())).containsExactly(49);
+    }
+
     private interface ReadObserver {
         void onRead(long offset, byte[] bytes) throws IOException;
     }

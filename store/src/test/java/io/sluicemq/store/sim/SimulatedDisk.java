@@ -74,6 +74,11 @@ public final class SimulatedDisk implements Disk {
         return files.containsKey(name);
     }
 
+    @Override
+    public boolean isReusable(String name) {
+        return !replicated;
+    }
+
     /** Sets the total disk size. */
     public synchronized void setCapacityBytes(long bytes) {
         capacityBytes = bytes;

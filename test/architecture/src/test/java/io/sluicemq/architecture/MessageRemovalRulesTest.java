@@ -44,7 +44,7 @@ class MessageRemovalRulesTest {
                 "DeadLetterBacklog.dropFirst");
         assertThat(usersOf("broker.queue.context.QueueJournal", "recordRemoval")).containsOnly(
                 "DequeueHandler.removeFromJournal", "DequeueHandler.releaseRejected", "EnqueueHandler.enqueuePaged",
-                "DeadLetterPublisher.removeSource", "QueueJournalAdapter.discardFirst");
+                "DeadLetterPublisher.removeSource", "QueueJournalAdapter.discardRecord");
     }
 
     /** Add a method here only if it handles an acknowledgement that a client, a peer or an operator has sent. */

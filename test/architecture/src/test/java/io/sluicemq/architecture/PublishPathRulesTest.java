@@ -32,7 +32,7 @@ class PublishPathRulesTest {
     @Test
     void shouldStartEveryPublishWithAnAuthorizedRoute() {
         assertThat(usersOf(BROKER + "session.RoutedPublish", "<init>"))
-                .containsOnly("SessionProducers.publish", "SessionProducers.publishRouted", "Request.store");
+                .containsOnly("SessionProducers.onRouted", "SessionProducers.publishRouted", "Request.store");
         assertThat(usersOf(BROKER + "session.SessionProducers", "publishRouted")).isEmpty();
         ArchitectureRules
                 .onlyFrom(BROKER + "bridge.BridgeSession$Producers", "publishRouted", BROKER + "bridge.StreamReceiver")

@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /** Apache Artemis, configured by {@code artemis.xml}. AMQP 0-9-1 scenarios use its Core client instead. */
-record ArtemisTarget(Path checkout) implements BenchmarkTarget {
+record ArtemisTarget(Path checkout) implements IsolationTarget {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(1);
 
     @Override
@@ -46,12 +46,26 @@ record ArtemisTarget(Path checkout) implements BenchmarkTarget {
         return new Instance(port, ProcessSandbox.processTree(process));
     }
 
+    @Override
+    public String version() {
+        return MavenLibraries.ARTEMIS_VERSION;
+    }
+
+    @Override
+    public Instance startWithLimitedMemory(ProcessSandbox sandbox)
+            throws BenchmarkTargetException, InterruptedException {
+        int port = ProcessSandbox.freePort();
+        // 90% is the default, which the other benchmarks disable because they share the machine's disk.
+        Process process = launch(sandbox, port, "", List.of(LIMITED_HEAP, "-Dmax.disk.usage=90"));
+        return new Instance(port, ProcessSandbox.processTree(process));
+    }
+
     /** Starts a broker with more settings for {@code broker.xml}, and waits until it listens. */
     static Process launch(ProcessSandbox sandbox, int port, String settings, List<String> jvmOptions)
             throws BenchmarkTargetException, InterruptedException {
         List<String> command = new ArrayList<>(List.of(
                 LoadGeneratorProcess.JAVA, "-XX:+UseG1GC", HEAP, "--enable-native-access=ALL-UNNAMED",
-                "--sun-misc-unsafe-memory-access=allow", "-Dport=" + port));
+                "--sun-misc-unsafe-memory-access=allow", "-Dport=" + port, "-Dmax.disk.usage=-1"));
         try {
             Files.writeString(Files.createDirectory(sandbox.directory().resolve("etc")).resolve("broker.xml"),
                     resource("artemis.xml").replace("<!-- more settings -->", settings));

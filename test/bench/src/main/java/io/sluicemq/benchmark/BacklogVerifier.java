@@ -15,7 +15,9 @@ import io.sluicemq.bench.FirstFailureRecorder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
@@ -34,8 +36,11 @@ final class BacklogVerifier {
 
     private static final BasicProperties PERSISTENT =
             new BasicProperties.Builder().deliveryMode(2).build();
+    private static final String DELAYING_EXCHANGE = "sluicemq-backlog-delayed";
+    private static final int DUE_SPREAD_MILLIS = 5_000;
     private static final int PREFETCH = 500;
     private static final int ACK_EVERY = 50;
+    /** Channels subscribe in parallel. Otherwise one round trip per queue would determine the time of a drain. */
     private static final int MAX_CONSUMERS_PER_CHANNEL = 10_000;
     /** Declarations on several channels share the broker's disk syncs. */
     private static final int DECLARING_CHANNELS = 64;
@@ -48,6 +53,8 @@ final class BacklogVerifier {
     private final int queues;
     private final int size;
     private final int window;
+    /** 0 unless the messages are scheduled. */
+    private long dueAtMillis;
 
     /**
      * @param size body size in bytes, at least 8
@@ -78,6 +85,36 @@ final class BacklogVerifier {
 
     void declare() throws BenchmarkTargetException {
         declareAll(false, "cannot declare the queues: ");
+    }
+
+    /**
+     * Schedules the messages that are published from now on, in scattered order over five seconds. The drain then checks that
+     * each arrives once, instead of their order.
+     *
+     * @return the epoch milliseconds at which the first is due
+     */
+    long scheduleIn(int seconds) throws BenchmarkTargetException {
+        try (Connection connection = connect()) {
+            Channel channel = connection.createChannel();
+            channel.exchangeDeclare(DELAYING_EXCHANGE, "x-delayed-message", true, false,
+                    Map.of("x-delayed-type", "direct"));
+            for (String name : names) {
+                channel.queueBind(name, DELAYING_EXCHANGE, name);
+            }
+        } catch (IOException | ShutdownSignalException e) {
+            throw new BenchmarkTargetException("cannot declare the exchange: " + FirstFailureRecorder.reason(e), e);
+        }
+        dueAtMillis = System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds);
+        return dueAtMillis;
+    }
+
+    private BasicProperties properties(long number) {
+        return dueAtMillis == 0
+                ? PERSISTENT
+                : PERSISTENT.builder()
+                        .headers(Map.of("x-delay",
+                                dueAtMillis + number * 7919 % DUE_SPREAD_MILLIS - System.currentTimeMillis()))
+                        .build();
     }
 
     /** Returns the total number of ready messages. */
@@ -159,7 +196,8 @@ final class BacklogVerifier {
             byte[] body = new byte[size];
             for (long n = from; n < to && confirms.awaitCapacity(); n++) {
                 confirms.onSend(System.nanoTime());
-                channel.basicPublish("", names[(int) (n % queues)], PERSISTENT, body(n, body));
+                channel.basicPublish(dueAtMillis == 0 ? "" : DELAYING_EXCHANGE, names[(int) (n % queues)],
+                        properties(n), body(n, body));
                 meter.update(n + 1 - from);
             }
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(STALLED_SECONDS);
@@ -196,6 +234,7 @@ final class BacklogVerifier {
                 }
             });
             List<Channel> channels = new ArrayList<>();
+            List<Thread> subscribers = new ArrayList<>();
             for (int first = 0; first < queues; first += MAX_CONSUMERS_PER_CHANNEL) {
                 Channel channel = connection.createChannel();
                 channels.add(channel);
@@ -203,10 +242,17 @@ final class BacklogVerifier {
                 int end = Math.min(queues, first + MAX_CONSUMERS_PER_CHANNEL);
                 AtomicLong remaining = new AtomicLong(
                         IntStream.range(first, end).mapToLong(i -> Math.ceilDiv(expected - i, queues)).sum());
-                for (int i = first; i < end; i++) {
-                    channel.basicConsume(
-                            names[i], false, new VerifyingConsumer(channel, i, remaining, received, failure));
-                }
+                int start = first;
+                subscribers.add(Thread.ofVirtual().start(() -> {
+                    try {
+                        for (int i = start; i < end; i++) {
+                            channel.basicConsume(names[i], false,
+                                    new VerifyingConsumer(channel, i, remaining, received, failure));
+                        }
+                    } catch (IOException | ShutdownSignalException e) {
+                        failure.compareAndSet(null, "cannot consume: " + FirstFailureRecorder.reason(e));
+                    }
+                }));
             }
             long lastProgress = System.nanoTime();
             long last = 0;
@@ -223,6 +269,9 @@ final class BacklogVerifier {
                 }
             }
             throughput = meter.throughput(last);
+            for (Thread subscriber : subscribers) {
+                subscriber.join();
+            }
             for (Channel channel : channels) {
                 channel.close();
             }
@@ -247,6 +296,7 @@ final class BacklogVerifier {
         private final AtomicLong remaining;
         private final AtomicLong received;
         private final AtomicReference<String> failure;
+        private final BitSet seen = new BitSet(0);
         private long next;
 
         VerifyingConsumer(Channel channel, int queue, AtomicLong remaining, AtomicLong received,
@@ -267,7 +317,12 @@ final class BacklogVerifier {
                 return;
             }
             long number = ByteBuffer.wrap(body).getLong(0);
-            if (number != next) {
+            if (dueAtMillis != 0) {
+                if (seen.get((int) (number / queues))) {
+                    failure.compareAndSet(null, names[queue] + " delivered message " + number + " twice");
+                }
+                seen.set((int) (number / queues));
+            } else if (number != next) {
                 failure.compareAndSet(null, names[queue] + " delivered message " + number + "; expected " + next);
                 return;
             }

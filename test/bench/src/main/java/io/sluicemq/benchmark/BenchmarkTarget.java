@@ -7,8 +7,8 @@ import java.util.Optional;
 import java.util.concurrent.TimeoutException;
 
 /** A broker, or a baseline without one, that a benchmark can start on loopback. */
-sealed interface BenchmarkTarget permits SluiceMqTarget, SluiceMqClusterTarget, RabbitMqTarget,
-        BrokerJTarget, ArtemisTarget, ActiveMqTarget, TcpRelayTarget, DiskTarget {
+sealed interface BenchmarkTarget permits IsolationTarget, SluiceMqClusterTarget,
+        BrokerJTarget, ActiveMqTarget, TcpRelayTarget, DiskTarget {
 
     /** The heap limit for the other JVM-based brokers. */
     String HEAP = "-Xmx2g";

@@ -110,6 +110,10 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
             defaultValue = "0")
     private int tail;
 
+    @Option(names = "--scheduled", paramLabel = "SECONDS",
+            description = "Schedule the messages for this long after the first publish, which must be after the restart.")
+    private int scheduledSeconds;
+
     @Option(
             names = "--flow-seconds",
             paramLabel = "N",
@@ -226,6 +230,7 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         LongConsumer progress = count -> print(state(count, data, probe));
         backlog.declare();
         OptionalLong heapBefore = LiveHeapProbe.bytes(first.process().pid(), sandbox.directory());
+        long dueAtMillis = scheduledSeconds > 0 ? backlog.scheduleIn(scheduledSeconds) : 0;
         print("publishing " + String.format(Locale.ROOT, "%,d", messages) + " messages of " + size + " bytes");
         BacklogVerifier.Throughput fill = backlog.fill(0, messages, progress);
         long resident = probe.read().rssBytes();
@@ -254,6 +259,13 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
                 first.seconds()));
         ProcessUsageReader again = new ProcessUsageReader(second.running().pids());
         print(state(backlog.depth(), data, again));
+        if (dueAtMillis != 0) {
+            long waitMillis = dueAtMillis - System.currentTimeMillis();
+            if (waitMillis < 0) {
+                throw new BenchmarkTargetException("messages were due before the restart; increase --scheduled");
+            }
+            Thread.sleep(waitMillis);
+        }
         BacklogVerifier.Throughput drain = backlog.drain(messages + more, count -> print(state(count, data, again)));
         printResult("drained and verified", drain);
         double ratio = drain.perSecond() / flow.consumedPerSecond();

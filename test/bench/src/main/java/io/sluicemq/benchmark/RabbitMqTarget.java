@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * RabbitMQ 4.2 from conda-forge with default settings and no plugins, isolated from any system node. Clients connect to
  * the last node, which leads the quorum queues that they declare.
  */
-final class RabbitMqTarget implements BenchmarkTarget {
+final class RabbitMqTarget implements IsolationTarget {
     private static final Duration INSTALL_TIMEOUT = Duration.ofMinutes(10);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
@@ -72,6 +72,23 @@ final class RabbitMqTarget implements BenchmarkTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
+        return start(sandbox, scenario.isTls(), "");
+    }
+
+    @Override
+    public String version() {
+        return version;
+    }
+
+    @Override
+    public Instance startWithLimitedMemory(ProcessSandbox sandbox)
+            throws BenchmarkTargetException, InterruptedException {
+        return start(sandbox, false,
+                "total_memory_available_override_value = " + ((long) MEMORY_MEBIBYTES << 20) + "\n");
+    }
+
+    private Instance start(ProcessSandbox sandbox, boolean tls, String settings)
+            throws BenchmarkTargetException, InterruptedException {
         // A port mapper that a node started itself would outlive the node.
         int mapperPort = ProcessSandbox.freePort();
         sandbox.start("epmd", sandbox.directory(), Map.of(),
@@ -83,9 +100,9 @@ final class RabbitMqTarget implements BenchmarkTarget {
         // Each node joins those that are already running.
         for (int node = 1; node <= nodes; node++) {
             int port = ProcessSandbox.freePort();
-            clientPort = scenario.isTls() ? ProcessSandbox.freePort() : port;
+            clientPort = tls ? ProcessSandbox.freePort() : port;
             members.append("cluster_formation.classic_config.nodes.%d = %s%n".formatted(node, nodeName(port)));
-            String config = (nodes > 1 ? members.toString() : "") + (scenario.isTls() ? tls(sandbox, clientPort) : "");
+            String config = settings + (nodes > 1 ? members.toString() : "") + (tls ? tls(sandbox, clientPort) : "");
             environment = environment(sandbox, port, mapperPort, config);
             String log = name + "-" + node;
             Process process = sandbox.start(log, sandbox.directory(), environment, List.of(bin + "/rabbitmq-server"));

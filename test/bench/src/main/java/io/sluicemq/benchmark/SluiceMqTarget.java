@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** SluiceMQ from this checkout, optionally with unreachable address limits to measure the cost of accounting. */
-final class SluiceMqTarget implements BenchmarkTarget {
+final class SluiceMqTarget implements IsolationTarget {
 
     private static final Duration BUILD_TIMEOUT = Duration.ofMinutes(15);
     static final Duration START_TIMEOUT = Duration.ofMinutes(1);
@@ -54,7 +54,8 @@ final class SluiceMqTarget implements BenchmarkTarget {
                 + (limited ? ", address limits" : "");
     }
 
-    String version() {
+    @Override
+    public String version() {
         return version;
     }
 
@@ -98,6 +99,15 @@ final class SluiceMqTarget implements BenchmarkTarget {
         sandbox.awaitReady(name(), process, START_TIMEOUT,
                 () -> BenchmarkTarget.acceptsClients(port) && ProcessSandbox.isListening(clientPort));
         return new Instance(clientPort, ProcessSandbox.processTree(process));
+    }
+
+    @Override
+    public Instance startWithLimitedMemory(ProcessSandbox sandbox)
+            throws BenchmarkTargetException, InterruptedException {
+        int port = ProcessSandbox.freePort();
+        Process process = launch(sandbox, port, sandbox.directory().resolve("data"), LIMITED_HEAP, List.of());
+        sandbox.awaitReady(name(), process, START_TIMEOUT, () -> BenchmarkTarget.acceptsClients(port));
+        return new Instance(port, ProcessSandbox.processTree(process));
     }
 
     /**

@@ -3,7 +3,7 @@
 <configuration xmlns="urn:activemq">
   <core xmlns="urn:activemq:core">
     <security-enabled>false</security-enabled>
-    <max-disk-usage>-1</max-disk-usage>
+    <max-disk-usage>${max.disk.usage}</max-disk-usage>
     <journal-type>NIO</journal-type>
     <journal-pool-files>10</journal-pool-files>
     <journal-max-io>1</journal-max-io>

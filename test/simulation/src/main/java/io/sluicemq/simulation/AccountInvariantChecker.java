@@ -63,7 +63,10 @@ final class AccountInvariantChecker {
         boolean quiescent =
                 idle && !broker.workers.isReady() && !view.waitsForJournal() && !deadLettersWaitForJournal();
         for (Queue queue : view.queues()) {
-            checkLimit(queue.account(), quiescent);
+            // After the load, the usage is compared with that before it.
+            if (quiescent || !queue.gauges().dropsAwaitIndex()) {
+                checkLimit(queue.account(), quiescent);
+            }
             statistics.pagedOut(queue.gauges().unsettledBytes() > queue.gauges().unsettledResidentBytes(),
                     queue.gauges().deadLetterBacklog() > 0);
         }

@@ -23,6 +23,9 @@ final class BrokerModel {
     static final List<String> QUEUES = List.of("plain", "priority", "ageing", "ring", "overflowing", "refusing",
             "memory", "temporary0", "temporary1", "dead", "circle0", "circle1");
 
+    /** A full disk blocks dead letters, as a full address does. */
+    boolean diskWasLimited;
+
     final Map<String, QueueModel> queues = new LinkedHashMap<>();
     private final AddressLimitModel limits;
     private final List<TransactionModel> transactions = new ArrayList<>();
@@ -536,7 +539,8 @@ final class BrokerModel {
                 continue;
             }
             InvariantViolationError.unless(seen.add(id), "%s is duplicated", copy);
-            if (limits.isOn() && queue.sendsDeadLetters() && (copy.delivered || copy.mayBeExpired(latest()))) {
+            if ((limits.isOn() || diskWasLimited) && queue.sendsDeadLetters()
+                    && (copy.delivered || copy.mayBeExpired(latest()))) {
                 // Messages whose dead-lettering was blocked recover first, in the order in which they left.
                 continue;
             }

@@ -68,11 +68,11 @@ public final class SimulatedBroker {
                 .withFormats(List.of(SimulatedMessageFormat.FORMAT));
         engine = new BrokerEngine(settings.apply(config), all, store, state -> {});
         // The oracles expect one blocked request for each publish. SpoolWorkload grants an allowance.
-        engine.blockedPublishDisk().limit(0);
+        engine.blockedPublishDisk().capacity(0);
     }
 
     public void allowBlockedPublishesOnDisk() {
-        engine.blockedPublishDisk().limit(1L << 30);
+        engine.blockedPublishDisk().capacity(1L << 30);
     }
 
     /** Makes the broker count as failed for its clients, because a freeze is about to close them. */

@@ -3,6 +3,7 @@ package io.sluicemq.simulation;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.sim.SimulatedDisk;
@@ -180,6 +181,7 @@ final class Simulation {
     private void end(Loss loss, boolean orderly) {
         crashes++;
         statistics.dropped(checker.counters().get(Counter.DROPPED_BY_POLICY));
+        statistics.crashedWithIndexBlocks(checker.counters().get(Counter.INDEX_BLOCKS));
         nowNanos = broker.loops.nanoTime() + (random.nextInt(4) == 0 ? 50_000_000 : RESTART_NANOS);
         broker = null;
         open.clear();
@@ -287,6 +289,7 @@ final class Simulation {
             case 2 -> disk.failWrite(1 + random.nextInt(5));
             case 3, 4 -> {
                 disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
+                ledger.diskWasLimited = true;
                 afterAWhile(() -> disk.setCapacityBytes(Long.MAX_VALUE));
             }
             case 5 -> quiesce();
@@ -414,6 +417,8 @@ final class Simulation {
         checker.check();
         checker.checkBackoff();
         checker.checkIdleCredit();
+        InvariantViolationError.unless(!new EngineInspector(broker.engine).hasDiskLimits(),
+                "a share of the disk still applies although the disk is unlimited");
         peers.forEach(SimulatedClient::checkWaiting);
         for (PendingCommand each : List.copyOf(open)) {
             InvariantViolationError.unless(each.isBlocked(), "%s has no response and is not blocked; %s", each, broker);

@@ -19,6 +19,7 @@ final class SimulationStatistics {
     private long heldFor;
     private long pagedUnacked;
     private long deadLetterBacklogs;
+    private long indexBlocks;
 
     void limitsChanged(long times) {
         limitChanges += times;
@@ -86,12 +87,21 @@ final class SimulationStatistics {
         return deadLetterBacklogs;
     }
 
+    void crashedWithIndexBlocks(long blocks) {
+        indexBlocks += blocks;
+    }
+
+    long indexBlocksAtCrashes() {
+        return indexBlocks;
+    }
+
     void ran() {
         runs++;
     }
 
     void add(SimulationStatistics other) {
         runs += other.runs;
+        indexBlocks += other.indexBlocks;
         limitChanges += other.limitChanges;
         waited += other.waited;
         granted += other.granted;
@@ -116,7 +126,8 @@ final class SimulationStatistics {
                 + deadLetterCount
                 + " blocked dead-lettering, " + backingOff + " backing off, " + creditWaited + " links without credit, "
                 + creditHeld + " credits, " + heldFor + " queues blocked by a slow consumer; " + idleLooks
-                + " account comparisons; " + disconnects + " slow consumers disconnected";
+                + " account comparisons; " + disconnects + " slow consumers disconnected; " + indexBlocks
+                + " index blocks at crashes";
     }
 
     long blockedLinkSamples() {

@@ -20,9 +20,11 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = 1)
     void shouldKeepItsGuaranteesUnderAnySchedule(long first) {
+        SimulationStatistics statistics = new SimulationStatistics();
         for (long seed = first; seed < first + SimulationSeeds.scaled(20); seed++) {
-            run(seed, false);
+            statistics.add(run(seed, false));
         }
+        assertThat(statistics.indexBlocksAtCrashes()).isPositive();
     }
 
     @ParameterizedTest

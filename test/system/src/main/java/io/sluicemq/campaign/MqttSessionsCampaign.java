@@ -8,12 +8,17 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.clients.RawMqttClient;
 import io.sluicemq.clients.RawMqttClient.Packet;
 import io.sluicemq.process.BrokerProcess;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -23,6 +28,7 @@ import picocli.CommandLine.Option;
         description = "Delivers a message to each of many MQTT sessions, before and after a kill of the broker.")
 public final class MqttSessionsCampaign implements Callable<Integer> {
     private static final int BATCH = 100;
+    private static final int RECEIVERS = 8;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @Option(names = "--sessions", defaultValue = "10000", description = "Sessions (default: ${DEFAULT-VALUE}).")
@@ -31,6 +37,13 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
     @Option(names = "--heap-mib", defaultValue = "512", description = "Broker heap (default: ${DEFAULT-VALUE}).")
     private int heapMebibytes;
 
+    @Option(names = "--backlog",
+            description = "Instead, publish this many messages to all sessions while they are offline.")
+    private int backlog;
+
+    @Option(names = "--drain", description = "With --backlog, the sessions that then receive them (default: all).")
+    private int drained = Integer.MAX_VALUE;
+
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new MqttSessionsCampaign()).execute(arguments));
     }
@@ -38,9 +51,13 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         try (BrokerProcess broker = BrokerProcess.probed(heapMebibytes).temporaryData().start()) {
-            run(broker, false);
-            broker.restart();
-            run(broker, true);
+            if (backlog > 0) {
+                runOffline(broker);
+            } else {
+                run(broker, false);
+                broker.restart();
+                run(broker, true);
+            }
         }
         System.out.println("PASSED");
         return 0;
@@ -89,6 +106,83 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
         broker.kill();
         for (RawMqttClient client : clients) {
             client.close();
+        }
+    }
+
+    private void runOffline(BrokerProcess broker) throws Exception {
+        forEachSession(broker, sessions, BATCH, client -> {
+            if (client.subscribe("news", 1, "") != 1) {
+                throw new AssertionError("a subscription was refused: " + broker.log());
+            }
+        });
+        long start = System.nanoTime();
+        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+            publisher.connect("", true, "", null, "guest", "guest");
+            for (int i = 0; i < backlog + BATCH; i++) {
+                if (i >= BATCH) {
+                    publisher.expect(PUBACK);
+                }
+                if (i < backlog) {
+                    publisher.publish("news", 2, 1 + i % 0xFFFF, "", Integer.toString(i).getBytes(UTF_8));
+                }
+            }
+        }
+        report(broker, "%d messages published to %d offline sessions".formatted(backlog, sessions), start);
+        broker.kill();
+        start = System.nanoTime();
+        broker.restart();
+        report(broker, "killed and restarted", start);
+        start = System.nanoTime();
+        forEachSession(broker, Math.min(drained, sessions), RECEIVERS, this::receiveBacklog);
+        report(broker, Math.min(drained, sessions) + " sessions received all messages in order", start);
+    }
+
+    /** One write for many acknowledgements keeps the clients from limiting the rate. */
+    private void receiveBacklog(RawMqttClient client) throws IOException {
+        ByteArrayOutputStream acks = new ByteArrayOutputStream();
+        for (int i = 0; i < backlog; i++) {
+            Packet packet = client.expect(PUBLISH);
+            if (!packet.text().equals(Integer.toString(i))) {
+                throw new AssertionError("received message " + packet.text() + " instead of " + i);
+            }
+            acks.writeBytes(RawMqttClient.encode(PUBACK << 4, packet.id()));
+            if (!client.hasInput()) {
+                client.write(acks.toByteArray());
+                acks.reset();
+            }
+        }
+        client.ping(); // fails if a further message precedes the response
+    }
+
+    private interface SessionAction {
+        void run(RawMqttClient client) throws IOException;
+    }
+
+    private static void forEachSession(BrokerProcess broker, int count, int threads, SessionAction action)
+            throws Exception {
+        ExecutorService executor = Executors.newFixedThreadPool(threads);
+        try {
+            List<Future<Integer>> results = IntStream.range(0, count).mapToObj(i -> executor.submit(() -> {
+                try (RawMqttClient client = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+                    client.connect("device-" + i, false, "", null, "guest", "guest");
+                    action.run(client);
+                    client.disconnect();
+                }
+                return i;
+            })).toList();
+            for (Future<Integer> each : results) {
+                each.get();
+            }
+        } finally {
+            executor.shutdownNow();
+        }
+    }
+
+    private static void report(BrokerProcess broker, String result, long startNanos) throws IOException {
+        System.out.printf("%s in %d ms; live heap %d MiB%n", result,
+                TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos), broker.liveHeapBytes() >> 20);
+        if (broker.failedTasks() > 0) {
+            throw new AssertionError("an event loop task failed: " + broker.log());
         }
     }
 }

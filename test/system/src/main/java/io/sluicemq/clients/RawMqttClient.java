@@ -174,6 +174,11 @@ public final class RawMqttClient implements AutoCloseable {
         return packet;
     }
 
+    /** Returns whether a packet has begun to arrive. */
+    public boolean hasInput() throws IOException {
+        return in.available() > 0;
+    }
+
     /** Returns null if no packet starts in time. */
     public Packet poll(int millis) throws IOException {
         socket.setSoTimeout(Math.max(1, millis));

@@ -1,5 +1,6 @@
 package io.sluicemq.crash;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -62,8 +63,11 @@ public final class BackupCampaign implements Callable<Integer> {
             // The few long-lived messages make every segment sparse, so compaction never stops.
             List<LoadedQueue> queues = List.of(new LoadedQueue("fast", 10, 100), new LoadedQueue("slow", 1, 100));
             broker.declare("fast", "slow");
+            RotatingBacklog backlog = new RotatingBacklog();
+            RotatingBacklog.fill(broker.connection);
             while (Files.exists(data.resolve("log/0000000000000000.log"))) {
                 load(broker, queues, random);
+                backlog.rotate(broker.connection, 1);
             }
             for (int i = 0; i < backups && findings.faultCount() == 0; i++) {
                 for (int batches = random.nextInt(10); batches > 0; batches--) {
@@ -73,6 +77,7 @@ public final class BackupCampaign implements Callable<Integer> {
                 List<Long> confirmed = queues.stream().map(queue -> queue.confirmed).toList();
                 Future<StorageToolResult> backup = executor.submit(() -> StorageToolResult.backup(data, target));
                 while (!backup.isDone()) {
+                    backlog.rotate(broker.connection, 1);
                     load(broker, queues, random);
                 }
                 if (backup.get().exitCode() == 0) {
@@ -120,6 +125,9 @@ public final class BackupCampaign implements Callable<Integer> {
         if (image.segments().stream().anyMatch(name -> Files.notExists(data.resolve(name)))) {
             findings.count("backups with segments that the broker deleted meanwhile");
         }
+        if (image.segments().stream().anyMatch(image::isRecycled)) {
+            findings.count("backups with recycled segments");
+        }
         if (image.records().stream().anyMatch(record -> record.type() == DirectoryImage.MOVED)) {
             findings.count("backups with compacted messages");
         }
@@ -130,6 +138,10 @@ public final class BackupCampaign implements Callable<Integer> {
 
     private void check(Path target, List<LoadedQueue> queues, List<Long> confirmed) throws Exception {
         try (InProcessBroker restored = new InProcessBroker(target)) {
+            if (restored.broker.counters().get(Counter.INDEX_BLOCKS) > 0) {
+                findings.count("backups with index blocks");
+            }
+            RotatingBacklog.verifyCopy(restored.connection);
             if (restored.broker.users().find("ann").isEmpty()) {
                 findings.fault(target + " has no users");
             }

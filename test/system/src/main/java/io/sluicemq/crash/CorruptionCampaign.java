@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Callable;
@@ -58,14 +59,21 @@ public final class CorruptionCampaign implements Callable<Integer> {
 
     private void run(Path dir, Random random) throws IOException, InterruptedException, TimeoutException {
         List<CorruptionTemplate> templates =
-                CorruptionTemplate.create(dir.resolve("template"), new Random(random.nextLong()));
+                new ArrayList<>(CorruptionTemplate.create(dir.resolve("template"), new Random(random.nextLong())));
+        templates.addAll(CorruptionTemplate.createIndexed(dir.resolve("indexed"), new Random(random.nextLong())));
         for (int i = 0; i < faults && findings.faultCount() < 10; i++) {
             InjectedFault fault =
                     InjectedFault.random(templates.get(i % templates.size()), new Random(random.nextLong()));
             findings.count("fault: " + fault.kind());
             findings.count("file: " + fault.file().replaceAll("[0-9a-f]{16}", "*"));
+            if (fault.template().image().isRecycled(fault.file())) {
+                findings.count("faults in a recycled segment");
+            }
             if (fault.destroyedRecords().stream().anyMatch(DirectoryImage.StoredRecord::chunk)) {
                 findings.count("faults that destroyed a chunk");
+            }
+            if (fault.destroysIndexBlock()) {
+                findings.count("faults that destroyed an index block");
             }
             try {
                 findings.count(

@@ -1,6 +1,7 @@
 package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.api.admin.Counter;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,15 +24,15 @@ record CorruptionTemplate(
         List<DirectoryImage> earlier, Map<String, List<Long>> queued) {
 
     /**
-     * Runs one broker through three stages: no checkpoint, several segments, and compacted. Returns each stage after a
-     * clean and an unclean stop.
+     * Runs one broker through four stages: no checkpoint, several segments, compacted, and recycled. Returns each stage
+     * after a clean and an unclean stop.
      */
     static List<CorruptionTemplate> create(Path data, Random random)
             throws IOException, InterruptedException, TimeoutException {
         List<CorruptionTemplate> templates = new ArrayList<>();
         Workload workload = new Workload(data, random);
         InProcessBroker.writeUsersFile(data);
-        for (String stage : List.of("new", "segmented", "compacted")) {
+        for (String stage : List.of("new", "segmented", "compacted", "recycled")) {
             try (InProcessBroker broker = new InProcessBroker(data)) {
                 workload.run(broker, stage);
                 templates.add(workload.template(stage, false, DirectoryImage.readWhenIdle(data)));
@@ -39,6 +40,30 @@ record CorruptionTemplate(
             templates.add(workload.template(stage, true, DirectoryImage.read(data)));
         }
         return templates;
+    }
+
+    /** Returns a directory whose checkpoint refers to index blocks, after a clean and an unclean stop. */
+    static List<CorruptionTemplate> createIndexed(Path data, Random random)
+            throws IOException, InterruptedException, TimeoutException {
+        Workload workload = new Workload(data, random);
+        InProcessBroker.writeUsersFile(data);
+        // A restart pages all messages, so a short queue is enough.
+        for (int start = 0; start < 2; start++) {
+            try (InProcessBroker broker = new InProcessBroker(data)) {
+                workload.extendBacklog(broker, 500);
+            }
+        }
+        CorruptionTemplate stopped = workload.template("indexed", true, DirectoryImage.read(data));
+        try (InProcessBroker broker = new InProcessBroker(data)) {
+            if (broker.broker.counters().get(Counter.INDEX_BLOCKS) == 0) {
+                throw new IllegalStateException("the template has no index block");
+            }
+            Channel transacted = broker.connection.createChannel();
+            transacted.txSelect();
+            workload.consume(transacted, "backlog", 150);
+            workload.extendBacklog(broker, 100);
+            return List.of(stopped, workload.template("indexed", false, DirectoryImage.readWhenIdle(data)));
+        }
     }
 
     private static final class Workload {
@@ -73,6 +98,13 @@ record CorruptionTemplate(
                     batch(broker, transacted, 40_000);
                 }
             }
+            for (int i = 0; stage.equals("recycled") && !endsInRecycledSegments(); i++) {
+                if (i == MAX_BATCHES) {
+                    throw new TimeoutException("no segment was recycled");
+                }
+                consume(transacted, "bulk", queued.get("bulk").size());
+                batch(broker, transacted, 40_000);
+            }
             for (int i = 0; i < 6; i++) {
                 batch(broker, transacted, stage.equals("segmented") ? 40_000 : 2_000);
                 consume(transacted, "bulk", 1);
@@ -83,6 +115,21 @@ record CorruptionTemplate(
                     earlier.add(DirectoryImage.readWhenIdle(data));
                 }
             }
+        }
+
+        void extendBacklog(InProcessBroker broker, int messages)
+                throws IOException, InterruptedException, TimeoutException {
+            broker.declare("backlog");
+            for (int i = 0; i < messages; i++) {
+                InProcessBroker.publish(broker.channel, "", "backlog", add("backlog"), 12 + random.nextInt(4_000));
+            }
+            broker.awaitConfirms();
+            earlier.add(DirectoryImage.readWhenIdle(data));
+        }
+
+        private boolean endsInRecycledSegments() throws IOException {
+            DirectoryImage image = DirectoryImage.read(data);
+            return image.segments().reversed().stream().limit(2).allMatch(image::isRecycled);
         }
 
         private void batch(InProcessBroker broker, Channel transacted, int bulkBytes)

@@ -8,6 +8,7 @@ import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -93,6 +94,7 @@ public final class CrashCampaign implements Callable<Integer> {
     private final CrashReport findings = new CrashReport();
     private final DurabilityChecker ledger = new DurabilityChecker(findings);
     private final TopologyChangeClient topology = new TopologyChangeClient(findings);
+    private final RotatingBacklog backlog = new RotatingBacklog();
     private List<CrashLoadClient> clients = List.of();
     private long endedAt;
     private boolean endedGracefully;
@@ -124,6 +126,7 @@ public final class CrashCampaign implements Callable<Integer> {
                 new TransactedMover(4, "direct-2", backlogLimit, ledger, findings),
                 new TransactedMover(5, "spread-2", backlogLimit, ledger, findings),
                 new TransactedMover(6, "moved-1", backlogLimit, ledger, findings),
+                backlog,
                 topology);
     }
 
@@ -197,6 +200,7 @@ public final class CrashCampaign implements Callable<Integer> {
                 findings.fault("restart " + (round - 1) + ": " + e.getMessage());
             }
             inspectLog(workDir, afterGracefulStop);
+            countRecycledSegments(workDir.resolve("data/log"));
             if (copy && round <= rounds && findings.faultCount() == 0) {
                 FileTrees.delete(workDir.resolve("crashed"));
                 copy(workDir.resolve("data"), workDir.resolve("crashed"));
@@ -208,7 +212,11 @@ public final class CrashCampaign implements Callable<Integer> {
         List<String> options = new ArrayList<>(List.of("--data", workDir.resolve("data").toString()));
         if (quick) {
             InProcessBroker.writeUsersFile(workDir.resolve("data"));
-            options.addAll(List.of("--set", "storage.segment-size=1MiB", "--set", "anonymous-login=true"));
+            options.addAll(List.of("--set", "anonymous-login=true"));
+        }
+        if (quick || config == null) {
+            // A round is too short to free and recycle segments of the default size.
+            options.addAll(List.of("--set", "storage.segment-size=1MiB"));
         }
         Path file = config;
         if (sync != null) {
@@ -233,10 +241,14 @@ public final class CrashCampaign implements Callable<Integer> {
                 try (Channel channel = connection.createChannel()) {
                     WorkloadQueues.declare(channel);
                 }
+                RotatingBacklog.fill(connection);
                 return;
             }
             ledger.audit(QueueContentReader.read(connection, findings), endedAt, endedGracefully);
             topology.audit(connection);
+            if (round > rounds) {
+                backlog.rotate(connection, RotatingBacklog.LENGTH);
+            }
         }
         out.printf("restart %d: ready in %,d ms%n", round - 1, broker.startMillis());
     }
@@ -280,6 +292,21 @@ public final class CrashCampaign implements Callable<Integer> {
             return;
         }
         out.printf("round %d: %s after %,d ms of load%n", round, graceful ? "stopped" : "killed", millis);
+    }
+
+    private void countRecycledSegments(Path journal) throws IOException {
+        if (!Files.isDirectory(journal)) {
+            return; // the broker did not start
+        }
+        try (Stream<Path> files = Files.list(journal)) {
+            for (Path segment : files.filter(file -> file.toString().endsWith(".log")).toList()) {
+                try (InputStream in = Files.newInputStream(segment)) {
+                    if (DirectoryImage.isRecycled(in.readNBytes(16))) {
+                        findings.count("recycled segments at the end of a round");
+                    }
+                }
+            }
+        }
     }
 
     /** No run may log an error, and a graceful stop must not leave a torn journal tail. */

@@ -17,6 +17,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 
 /** The files of a data directory by relative path, with a record parser that shares no code with the broker's. */
 record DirectoryImage(NavigableMap<String, byte[]> files) {
@@ -26,6 +27,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     static final int COMMIT = 3;
     static final int TOPOLOGY = 5;
     static final int CHUNK = 13;
+    static final int INDEX_BLOCK = 15;
     static final int MOVED = 252;
     static final int MARK = 253;
 
@@ -97,6 +99,28 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
         return files.keySet().stream().filter(name -> name.endsWith(".log")).toList();
     }
 
+    boolean isRecycled(String file) {
+        return file.endsWith(".log") && files.get(file) instanceof byte[] content && isRecycled(content);
+    }
+
+    static boolean isRecycled(byte[] segmentHeader) {
+        return segmentHeader[8] == 2;
+    }
+
+    /** Only the checksum tells a record from the stale contents of a recycled segment. */
+    private static boolean isRecordAt(ByteBuffer segment, int at) {
+        int length = segment.getInt(at);
+        if (length < HEADER_BYTES || length > segment.limit() - at) {
+            return false;
+        }
+        var crc = new CRC32C();
+        crc.update(segment.slice(at + 8, length - 8));
+        long journalId = segment.getLong(24) ^ segment.getLong(32);
+        long mask = ((segment.getLong(16) + at) ^ journalId) + length * 0x9E3779B97F4A7C15L;
+        mask = (mask ^ (mask >>> 32)) * 0xD6E8FEB86659FD93L;
+        return segment.getInt(at + 4) == (int) (crc.getValue() ^ mask ^ (mask >>> 32));
+    }
+
     /** Parses an intact journal. */
     List<StoredRecord> records() {
         Map<Long, Long> chunkedMessages = new HashMap<>();
@@ -109,7 +133,7 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
         List<StoredRecord> records = new ArrayList<>();
         for (String name : segments()) {
             ByteBuffer in = ByteBuffer.wrap(files.get(name)).order(ByteOrder.LITTLE_ENDIAN);
-            for (int at = 4096; at < in.limit() && in.getInt(at) != 0; at += (in.getInt(at) + 7) & -8) {
+            for (int at = 4096; at < in.limit() && isRecordAt(in, at); at += (in.getInt(at) + 7) & -8) {
                 int end = at + in.getInt(at);
                 int type = in.get(at + 8) & 0xFF;
                 long id = -1;

@@ -19,7 +19,10 @@ record InjectedFault(CorruptionTemplate template, Kind kind, String file, int of
             int offset;
             if (random.nextInt(5) < 3) {
                 // By record, or the small records would hardly ever be hit.
-                DirectoryImage.StoredRecord record = WorkloadQueues.any(template.records(), random);
+                List<DirectoryImage.StoredRecord> blocks =
+                        template.records().stream().filter(each -> each.type() == DirectoryImage.INDEX_BLOCK).toList();
+                DirectoryImage.StoredRecord record = WorkloadQueues
+                        .any(!blocks.isEmpty() && random.nextBoolean() ? blocks : template.records(), random);
                 file = record.file();
                 offset = random.nextInt(record.offset(), random.nextInt(4) == 0 ? record.offset() + 12 : record.end());
             } else {
@@ -60,6 +63,10 @@ record InjectedFault(CorruptionTemplate template, Kind kind, String file, int of
         return template.records().stream()
                 .filter(record -> record.file().equals(file) && !template.image().isIntactIn(result, record))
                 .toList();
+    }
+
+    boolean destroysIndexBlock() {
+        return destroyedRecords().stream().anyMatch(each -> each.type() == DirectoryImage.INDEX_BLOCK);
     }
 
     /** Whether the fault destroyed the end of a killed broker's journal, with every record that proves it synced. */

@@ -74,12 +74,19 @@ public final class BrokerProcess implements AutoCloseable {
         private final List<String> arguments = new ArrayList<>();
         private List<String> portArguments = List.of("--port", "0");
         private String config = "";
+        private List<String> launcher = List.of();
         private Path temporaryData;
 
         private Builder() {}
 
         public Builder jvmOptions(String... options) {
             jvmOptions.addAll(List.of(options));
+            return this;
+        }
+
+        /** Limits the file descriptors of the process. */
+        public Builder openFileLimit(int limit) {
+            launcher = List.of("sh", "-c", "ulimit -n " + limit + " && exec \"$@\"", "sh");
             return this;
         }
 
@@ -122,6 +129,7 @@ public final class BrokerProcess implements AutoCloseable {
                 options.add("-Djava.io.tmpdir=" + temporaryData);
             }
             List<String> command = BrokerJvm.probedCommand(options);
+            command.addAll(0, launcher);
             command.addAll(portArguments);
             command.addAll(arguments);
             if (!config.isEmpty()) {

@@ -26,8 +26,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /** Broker and client behaviour when the disk is full or a write fails. */
 class FullDiskTest {
@@ -166,16 +164,19 @@ class FullDiskTest {
     }
 
     /** Much more data than the disk's capacity passes through. */
-    @ParameterizedTest
-    @CsvSource({"0, not enough disk space", "4MiB, disk-free-limit"})
-    void shouldBlockPublishersUntilConsumersFreeSpace(String freeLimit, String reason) throws Exception {
+    @Test
+    void shouldBlockPublishersUntilConsumersFreeSpace() throws Exception {
+        String freeLimit = "4MiB";
         mountSmallDisk();
         int messages = 3_000;
         try (BrokerProcess broker = start(freeLimit)) {
             Publisher publisher = new Publisher(broker, 0, messages);
-            assertThat(publisher.awaitBlocked()).contains("disk").contains(disk.path().toString());
+            assertThat(publisher.awaitBlocked()).contains("disk");
             assertThat(publisher.done).isNotDone();
             assertThat(publisher.confirmedBelow).isLessThan((DISK_MEBIBYTES << 20) / MESSAGE_BYTES);
+
+            disk.fill(Long.MAX_VALUE);
+            await().atMost(30, SECONDS).until(() -> Files.readString(log()).contains("Journal is full"));
 
             // Topology changes still work.
             CrashTestMessages.onChannel(broker, channel -> {
@@ -197,8 +198,9 @@ class FullDiskTest {
             // The message expires, so that it does not keep a segment in use.
             channel.queueDeclare("durable", true, false, false, Map.of("x-message-ttl", 0));
             channel.basicPublish("", "durable", ConfirmingProducer.properties(true), VerifiableBody.of(2, 100));
-            assertThat(output.poll(30, SECONDS)).contains("disk");
+            assertThat(output.poll(30, SECONDS)).contains("disk").contains(disk.path().toString());
 
+            disk.clear();
             assertThat(take(broker, messages)).isEqualTo(numbers(0, messages));
 
             publisher.shouldFinish();
@@ -208,7 +210,8 @@ class FullDiskTest {
             assertThat(broker.stop()).isZero();
             shouldHaveLoggedNoError();
             assertThat(Files.readAllLines(log())).anyMatch(
-                    line -> line.contains("Journal is full; not accepting messages: ") && line.contains(reason));
+                    line -> line.contains("Journal is full; not accepting messages: ")
+                            && line.contains("disk-free-limit"));
         }
         try (BrokerProcess broker = start(freeLimit)) {
             assertThat(CrashTestMessages.drain(broker, QUEUE)).isEmpty();

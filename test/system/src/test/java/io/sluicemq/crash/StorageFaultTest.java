@@ -347,7 +347,7 @@ class StorageFaultTest {
             broker.connection.addBlockedListener(events::add, () -> {});
             broker.channel.addConfirmListener((tag, multiple) -> events.add("confirmed"), (tag, multiple) -> {});
             String event = "";
-            for (long id = 0; !event.contains("storage.max-size"); id++) {
+            for (long id = 0; !event.contains("share of the disk") && !event.contains("storage.max-size"); id++) {
                 boolean keep = id * keptOfTen % 10 < keptOfTen;
                 InProcessBroker.publish(broker.channel, "", keep ? "kept" : "drained", id, bytes);
                 if (keep) {

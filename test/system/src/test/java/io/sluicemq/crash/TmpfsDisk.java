@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /** A tmpfs of a few megabytes that a test can fill. The test is skipped if mounting is not permitted. */
-final class TmpfsDisk implements AutoCloseable {
+public final class TmpfsDisk implements AutoCloseable {
 
     private static final int PIECE_BYTES = 4096;
 
@@ -23,7 +23,7 @@ final class TmpfsDisk implements AutoCloseable {
     }
 
     /** Creates the mount point and mounts the file system. */
-    static TmpfsDisk mount(Path point, int mebibytes) throws IOException, InterruptedException {
+    public static TmpfsDisk mount(Path point, int mebibytes) throws IOException, InterruptedException {
         Files.createDirectory(point);
         String failure;
         try {
@@ -43,12 +43,12 @@ final class TmpfsDisk implements AutoCloseable {
         return process.waitFor() == 0 ? "" : "exit code " + process.exitValue() + ": " + output.strip();
     }
 
-    Path path() {
+    public Path path() {
         return point;
     }
 
     /** Occupies the given number of bytes; {@link Long#MAX_VALUE} fills the disk. */
-    void fill(long bytes) throws IOException {
+    public void fill(long bytes) throws IOException {
         ByteBuffer piece = ByteBuffer.allocate(PIECE_BYTES);
         try (FileChannel channel =
                 FileChannel.open(ballast(), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
@@ -61,7 +61,7 @@ final class TmpfsDisk implements AutoCloseable {
     }
 
     /** Frees the space occupied by {@link #fill}. */
-    void clear() throws IOException {
+    public void clear() throws IOException {
         Files.delete(ballast());
     }
 

@@ -84,7 +84,7 @@ class TopologyFloodTest {
                 flood.send(definition(kind, "n" + i));
             }
 
-            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
+            assertThat(flood.channelCloseCode(1)).isEqualTo(506);
             assertThat(broker.liveHeapBytes() - before).isBetween(BUDGET_BYTES / 10, BUDGET_BYTES);
             bystander.send(exclusiveQueue("own", none -> {}));
             assertThat(bystander.depth(1, "own")).isZero();
@@ -97,17 +97,18 @@ class TopologyFloodTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"aa, b, 1", "aa, b%, 1", "a_, b%, 2"}) // the last selector exceeds the work limit, which keeps both
-    void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, String end, int kept) throws IOException {
+    @CsvSource({"aa, 7500, b", "aa, 7500, b%", "a_, 60, b%"}) // the last selector is evaluated in a later turn
+    void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, int count, String end)
+            throws IOException {
         try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port())) {
-            String selector = "s LIKE '%" + unit.repeat(7500) + end + "'";
+            String selector = "s LIKE '%" + unit.repeat(count) + end + "'";
             peer.send(exclusiveQueue("q", table -> table.field("x-filter", selector)),
                     RawFrames.confirmSelect(1, true));
             for (String last : List.of("a", "b")) {
                 peer.send(publishWithHeaders("", "q", table -> table.field("s", "a".repeat(100_000) + last)));
                 peer.expect(1, 60, 80);
             }
-            await().atMost(TIMEOUT).until(() -> peer.depth(1, "q") == kept);
+            assertThat(peer.depth(1, "q")).isOne();
         }
     }
 
@@ -155,7 +156,7 @@ class TopologyFloodTest {
                 flood.send(RawFrames.consume(
                         1, "q", "c" + i, table -> table.field("a", "x".repeat(100_000)), false, false, false, true));
             }
-            assertThat(flood.channelCloseCode(1)).isEqualTo(406);
+            assertThat(flood.channelCloseCode(1)).isEqualTo(506);
         }
     }
 

@@ -21,6 +21,7 @@ public final class ManualLoopGroup {
     private final List<ManualLoop> loops = new ArrayList<>();
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private long nanoTime = START_NANOS;
+    private long wallClockStepMillis;
     private ManualLoop current;
     private long expectedFailures;
     private BooleanSupplier idleWork = () -> false;
@@ -94,7 +95,12 @@ public final class ManualLoopGroup {
     }
 
     public long currentTimeMillis() {
-        return WALL_CLOCK_START_MILLIS + (nanoTime - START_NANOS) / 1_000_000;
+        return WALL_CLOCK_START_MILLIS + (nanoTime - START_NANOS) / 1_000_000 + wallClockStepMillis;
+    }
+
+    /** Sets the wall clock forward, or back if negative. Timers and the monotonic clock are not affected. */
+    public void stepWallClock(long millis) {
+        wallClockStepMillis += millis;
     }
 
     /** Returns the task failures. Any beyond {@link #expectFailures} fail the test with an {@link AssertionError}. */

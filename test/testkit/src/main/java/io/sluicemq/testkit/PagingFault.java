@@ -10,14 +10,16 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Makes the journal refuse the transient messages that a queue pages out, so that they can sustain a memory alarm.
- * Clients achieve that only with millions of messages, a slow disk, or a full one, which raises the disk alarm too.
+ * Makes the journal refuse the transient messages and the index blocks that a queue pages out, so that they can
+ * sustain a memory alarm. Clients achieve that only with a slow disk, or a full one, which raises the disk alarm too.
  * Persistent messages, large bodies, transactions and blocked publishes still go to the journal.
  *
  * <p>It uses reflection, so that the broker needs no setting that turns paging off.
  */
 public final class PagingFault {
     private final List<Runnable> repairs = new ArrayList<>();
+
+    private volatile boolean cleared;
 
     private PagingFault() {}
 
@@ -37,7 +39,7 @@ public final class PagingFault {
                     Object state = get(queue, "parts");
                     if (queues.length == 0 || List.of(queues).contains((String) get(state, "name"))) {
                         Object journal = get(state, "journal");
-                        setJournal(state, refusing(field(state, "journal").getType(), journal));
+                        setJournal(state, fault.refusing(field(state, "journal").getType(), journal));
                         fault.repairs.add(() -> runOn(loop, () -> setJournal(state, journal)));
                     }
                 }
@@ -51,12 +53,19 @@ public final class PagingFault {
 
     /** Lets the queues page out again, beginning with their excess. */
     public void clear() {
+        cleared = true;
         repairs.forEach(Runnable::run);
     }
 
-    private static Object refusing(Class<?> type, Object journal) {
+    private Object refusing(Class<?> type, Object journal) {
         return Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
             try {
+                if (method.getName().equals("indexBlocks")) {
+                    return refusing(method.getReturnType(), method.invoke(journal));
+                }
+                if (method.getName().equals("write") && !cleared) {
+                    return null;
+                }
                 return method.getName().startsWith("writeTransient")
                         ? type.getField("TOO_LARGE").get(null)
                         : method.invoke(journal, arguments);

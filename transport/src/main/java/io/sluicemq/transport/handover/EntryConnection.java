@@ -120,6 +120,7 @@ final class EntryConnection extends ShardConnection {
 
     private ProtocolEngine relay(RelayHeader header, String shard, BridgeUrl url, TransportConnection target) {
         requireNonNull(engine).closed();
+        socket.authenticated();
         endHandshake();
         ByteRelay relay = new ByteRelay(socket, target,
                 socket.preservesFrames() ? (in, _, to) -> HandoverFrames.copyOutput(in, to) : ByteRelay.STREAM,
@@ -189,6 +190,10 @@ final class EntryConnection extends ShardConnection {
         private void dial(String shard, List<BridgeUrl> urls) {
             if (service.network.unavailable(shard) instanceof String reason) {
                 retry("shard " + shard + " is not connected: " + reason);
+                return;
+            }
+            if (chargeTo(virtualHost, login.user().name()) instanceof String refusal) {
+                callback.onFailure(new BrokerError.Unavailable(refusal));
                 return;
             }
             int index = service.preferredUrls.getOrDefault(shard, 0) % urls.size();

@@ -94,7 +94,8 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
 
     private void setTimeout(int seconds) {
         timeout.cancel();
-        timeout = loop.schedule(TimeUnit.SECONDS.toNanos(seconds), () -> fail("no response for " + seconds + " s"));
+        timeout = loop.scheduleTimeout(TimeUnit.SECONDS.toNanos(seconds),
+                () -> fail("no response for " + seconds + " s"));
     }
 
     final void cancel() {

@@ -87,11 +87,6 @@ abstract class ShardConnection extends ForwardingEngine implements LayeredConnec
     }
 
     @Override
-    public boolean deferLogin() {
-        return socket.deferLogin();
-    }
-
-    @Override
     public void close() {
         socket.close();
     }

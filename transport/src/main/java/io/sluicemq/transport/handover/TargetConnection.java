@@ -14,6 +14,7 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.shard.ShardDirectory.Location;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * then presents the client's own name and address to the protocol. It never passes to a third shard.
  */
 @LoopOwned
-final class TargetConnection extends ShardConnection implements HandoverService.RelayEnd {
+final class TargetConnection extends ShardConnection implements HandoverService.RelayEnd, StagedOutput {
 
     private enum Step {
         HEADER,
@@ -59,7 +60,8 @@ final class TargetConnection extends ShardConnection implements HandoverService.
 
     TargetConnection(HandoverService service, TransportConnection socket) {
         super(service, socket);
-        timeout = loop().schedule(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS), this::onHandshakeAborted);
+        timeout = loop().scheduleTimeout(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS),
+                this::onHandshakeAborted);
     }
 
     // ---- the handshake between the shards
@@ -258,9 +260,11 @@ final class TargetConnection extends ShardConnection implements HandoverService.
             return Unpooled.buffer(0); // the entry shard has already sent these frames
         } else if (!preservesFrames) {
             return socket.out();
-        } else if (frame == null) {
+        }
+        socket.beforeStaging(this);
+        if (frame == null) {
             frame = ByteBufAllocator.DEFAULT.heapBuffer();
-            loop().atIterationEnd(this::flushFrame);
+            loop().atIterationEnd(this::flushStaged);
         } else {
             send(frame);
         }
@@ -277,18 +281,25 @@ final class TargetConnection extends ShardConnection implements HandoverService.
         bytes.clear();
     }
 
-    private void flushFrame() {
+    @Override
+    public @Nullable ByteBuf stagedBytes() {
+        return frame;
+    }
+
+    @Override
+    public void flushStaged() {
         if (frame != null) {
-            send(frame);
-            frame.release();
+            ByteBuf last = frame;
             frame = null;
+            send(last);
+            last.release();
         }
     }
 
     @Override
     public void close() {
         reject("it cannot continue the client's handshake");
-        flushFrame();
+        flushStaged();
         super.close();
     }
 

@@ -8,6 +8,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.transport.LayeredConnection;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.StagedOutput;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * is text if it is valid UTF-8, because browsers close the socket on invalid text and old clients read only text.
  */
 @LoopOwned
-final class WebSocketConnection implements LayeredConnection {
+final class WebSocketConnection implements LayeredConnection, StagedOutput {
 
     // The first byte of a frame (RFC 6455 §5.2).
     static final int FINAL = 0x80;
@@ -101,20 +102,28 @@ final class WebSocketConnection implements LayeredConnection {
 
     @Override
     public ByteBuf out() {
+        socket.beforeStaging(this);
         if (out == null) {
             out = ByteBufAllocator.DEFAULT.heapBuffer();
-            loop().atIterationEnd(this::flush);
+            loop().atIterationEnd(this::flushStaged);
         } else if (textFrames || out.readableBytes() >= MESSAGE_BYTES) {
             send(out);
         }
         return out;
     }
 
-    private void flush() {
+    @Override
+    public @Nullable ByteBuf stagedBytes() {
+        return out;
+    }
+
+    @Override
+    public void flushStaged() {
         if (out != null) {
-            send(out);
-            out.release();
+            ByteBuf last = out;
             out = null;
+            send(last);
+            last.release();
             if (!closed) {
                 socket.out(); // the protocol expects a flush even if it has written nothing
             }
@@ -151,7 +160,7 @@ final class WebSocketConnection implements LayeredConnection {
 
     void close(int status) {
         if (!closed) {
-            flush();
+            flushStaged();
             writeFrame(FINAL | CLOSE, Unpooled.copyShort(status));
             closed = true;
             socket.close();
@@ -166,11 +175,6 @@ final class WebSocketConnection implements LayeredConnection {
 
     void onClosed() {
         closed = true;
-    }
-
-    @Override
-    public void limitOutput(int bytes) {
-        socket.limitOutput(bytes);
     }
 
     @Override

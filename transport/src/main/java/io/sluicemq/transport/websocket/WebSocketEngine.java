@@ -53,7 +53,7 @@ final class WebSocketEngine implements ProtocolEngine {
         this.options = options;
         this.socket = socket;
         this.connection = new WebSocketConnection(socket, this::deliver);
-        this.timeout = socket.loop().schedule(options.detectionTimeout().toNanos(), socket::abort);
+        this.timeout = socket.loop().scheduleTimeout(options.detectionTimeout().toNanos(), socket::abort);
     }
 
     @Override

@@ -101,6 +101,10 @@ final class CreditAccountSet {
         return found;
     }
 
+    RoutingResult route() {
+        return route;
+    }
+
     boolean isEmpty() {
         return accounts.length == 0;
     }

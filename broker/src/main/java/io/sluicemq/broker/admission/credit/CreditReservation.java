@@ -8,6 +8,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.admission.RatePermit;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -38,6 +39,8 @@ public final class CreditReservation implements ProducerCredits {
     private static final long IDLE_MILLIS = 100;
     private static final int MAX_MESSAGES = 1 << 30;
     private static final int NEVER = -1;
+    /** Behind a longer backlog of a rate limit, credit waits for a turn of its own. */
+    private static final long MAX_RATE_BACKLOG_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long IDLE_NANOS = TimeUnit.MILLISECONDS.toNanos(IDLE_MILLIS);
 
     /** The session that a reservation belongs to. */
@@ -49,7 +52,7 @@ public final class CreditReservation implements ProducerCredits {
 
         AdmissionController admission();
 
-        /** Routes by exchange and key only, ignoring filters and permissions. */
+        /** Routes without evaluating filters or permissions. An index may omit queues with a selector. */
         RoutingResult routeFor(Message probe);
 
         boolean isResourceAlarmActive();
@@ -93,6 +96,10 @@ public final class CreditReservation implements ProducerCredits {
     private int max = MAX_MESSAGES;
     /** Whether the producer has published since {@code max} last changed. */
     private boolean grows;
+
+    /** Whether the request waits until a rate limit has admitted the parked messages. */
+    private boolean awaitsParked;
+    private @Nullable RatePermit rateWait;
 
     private boolean inRequestCall;
     private int grantedNow;
@@ -161,7 +168,7 @@ public final class CreditReservation implements ProducerCredits {
     @Override
     public int fairShare(long expectedBytes) {
         refreshPlan();
-        long share = MAX_MESSAGES;
+        long share = rateLimits() instanceof RatePermit rates ? rateWindow(rates, expectedBytes) : MAX_MESSAGES;
         for (CapacityAccount account : plan.accounts()) {
             share = Math.min(
                     share,
@@ -174,7 +181,7 @@ public final class CreditReservation implements ProducerCredits {
     public boolean isLimited() {
         loop.assertCurrent();
         refreshPlan();
-        return !plan.isEmpty();
+        return !plan.isEmpty() || rateLimits() != null;
     }
 
     @Override
@@ -184,6 +191,9 @@ public final class CreditReservation implements ProducerCredits {
 
     @Override
     public @Nullable BlockedReason blockedReason() {
+        if (rateWait != null) {
+            return rateWait.reason();
+        }
         return request == null ? null : request.blockedReason();
     }
 
@@ -442,7 +452,11 @@ public final class CreditReservation implements ProducerCredits {
     private void tryAcquire() {
         retryAt = NEVER;
         if (isBlockedByAlarm()) {
+            cancelRateWait();
             registry.awaitResources(this);
+            return;
+        }
+        if (mustWaitForRate()) {
             return;
         }
         if (grows) {
@@ -463,6 +477,60 @@ public final class CreditReservation implements ProducerCredits {
         }
     }
 
+    private @Nullable RatePermit rateLimits() {
+        return session.admission().rateLimitsOf(probe, plan.route());
+    }
+
+    private static int rateWindow(RatePermit rates, long expectedBytes) {
+        return Math.clamp(rates.messagesPerSecond(expectedBytes) / 2, 1, MAX_MESSAGES);
+    }
+
+    /**
+     * Lowers the request to the messages of half a second, or lets it wait. A message counts when it arrives, so unused
+     * credit takes nothing from other producers.
+     */
+    private boolean mustWaitForRate() {
+        if (!(rateLimits() instanceof RatePermit rates)) {
+            cancelRateWait();
+            return false;
+        }
+        if (rateWait == null && producer.parkedMessages() == 0 && rates.hasBacklogAbove(MAX_RATE_BACKLOG_NANOS)) {
+            rateWait = rates;
+        }
+        if (rateWait != null && rateWait.advance(null) != null) {
+            rateWait.await(this::tryAcquire);
+            return true;
+        }
+        rateWait = null;
+        int room = rateWindow(rates, bytesEach) - messages;
+        if (producer.parkedMessages() > 0) {
+            awaitsParked = true;
+        } else if (room <= 0) {
+            retryAt = messages / 2;
+        } else {
+            requested = Math.min(requested, room);
+            return false;
+        }
+        return true;
+    }
+
+    @Override
+    public void onParkedDrained() {
+        if (awaitsParked) {
+            awaitsParked = false;
+            retryAt = MAX_MESSAGES;
+            scheduleNotify();
+        }
+    }
+
+    private void cancelRateWait() {
+        awaitsParked = false;
+        if (rateWait != null) {
+            rateWait.cancel();
+            rateWait = null;
+        }
+    }
+
     private void submitRequest(long sinceNanos) {
         requestedNanos = sinceNanos;
         request = newRequest(Math.min(requested, max));
@@ -473,6 +541,7 @@ public final class CreditReservation implements ProducerCredits {
         request = null;
         requested = 0;
         retryAt = NEVER;
+        cancelRateWait();
         session.admission().cancel(this);
         registry.stopAwaitingResources(this);
     }

@@ -282,7 +282,9 @@ public final class DemandTracker {
         for (int level = 0; level < queue.ready.levels(); level++) {
             long present = queue.ready.resident(level)
                     + (queue.ready.hasPaged(level) ? queue.ready.paged(level).size() : 0L);
-            count += Math.min(present, queue.ready.nextSequence(level) - consumer.cursor().next(level));
+            count += consumer.idle
+                    ? 0
+                    : Math.min(present, queue.ready.nextSequence(level) - consumer.cursor().next(level));
         }
         return count;
     }

@@ -102,7 +102,7 @@ final class ForwardedDelivery implements BridgeDelivery {
 
     @Override
     public long expiresAtMillis() {
-        return entry.expiresAtMillis;
+        return entry.expiresAtMillis();
     }
 
     @Override

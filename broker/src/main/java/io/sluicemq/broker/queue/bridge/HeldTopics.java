@@ -72,7 +72,7 @@ final class HeldTopics {
         String topic = linked.isEmpty()
                 ? BridgeQueueSpec.topicName(message.exchange(), message.routingKey())
                 : BridgeQueueSpec.topicName(linked.get(0), linked.get(1));
-        boolean reply = queue.options().exclusive(); // only the link queue for replies ends with its connection
+        boolean reply = !queue.options().durable(); // of the link queues, only that for replies is not durable
         String pattern = held.match(reply ? BridgeQueueSpec.replyTopic(message) : topic);
         // The cost is known only afterwards, so the scan pays it before the next message.
         consumer.linkRuleCost = held.work();

@@ -29,7 +29,7 @@ public final class QueueSections {
 
     private QueueSections() {}
 
-    /** Reports the record of each message. */
+    /** Reports the record of each message, unless the section is an {@link IndexSection}. */
     public static void forEachRecord(ByteBuffer section, RecoveredMessages.RecordRetainer out)
             throws MalformedRecordException {
         int kind = section.get();
@@ -48,12 +48,24 @@ public final class QueueSections {
     /** Passes on equivalent sections with another queue ID and other positions, each valid only during the call. */
     public static void relocate(ByteBuffer section, long queueId, PositionMap positions, Consumer<ByteBuffer> out)
             throws MalformedRecordException {
+        if (IndexSection.isAt(section)) {
+            IndexSection exported = IndexSection.decode(section);
+            if (!exported.contents().blocks().isEmpty()) {
+                throw new MalformedRecordException("the export refers to an index block");
+            }
+            new IndexSection(queueId, exported.level(), exported.nextSequence(), IndexSection.NO_BLOCK,
+                    exported.contents())
+                    .encodeWith(exported.contents().entries().stream()
+                            .map(each -> each.movedTo(positions.require(each.position()))).toList(), out);
+            return;
+        }
         ByteBuffer copy =
                 ByteBuffer.allocate(section.remaining() + 2 * IndexBlockCodec.MIN_BYTES).order(section.order());
         byte kind = section.get();
         section.getLong();
         copy.put(kind).putLong(queueId);
         switch (kind) {
+            case QueueSnapshot.CLOCK -> copy.put(section);
             case QueueSnapshot.HEAD -> relocateHead(section, positions, copy);
             case QueueSnapshot.ENTRIES -> relocateEntries(section, positions, copy, out);
             case QueueSnapshot.SCHEDULED -> {

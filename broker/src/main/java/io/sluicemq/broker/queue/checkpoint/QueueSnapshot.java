@@ -2,12 +2,17 @@ package io.sluicemq.broker.queue.checkpoint;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.PagedIndex.ResidentEntry;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.index.StoredIndex;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -21,16 +26,18 @@ import org.jspecify.annotations.Nullable;
  * A point-in-time view of a queue's journaled messages, encoded as checkpoint sections on the queue's loop.
  *
  * <pre>
- *  section   = head | entries | scheduled | older
+ *  section   = head | clock | entries | scheduled | older
  *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
  *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
+ *  clock     = 40 (u8) queue id (i64) time (i64) offset from the wall clock (i64)    of the queue's {@link SteadyClock}
  *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
  *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
- *              body bytes (i32) expires at (i64) not before (i64) }    epoch milliseconds; unordered
+ *              body bytes (i32) expires at (i64) not before (i64) }    on the queue's clock; unordered
  *  older     = 2 (u8) queue id (i64) level (u16) a block in the older encoding, which is still read
  * </pre>
  *
- * The entries of a level are in queue order and may span several sections.
+ * The entries of a level are in queue order and may span several sections. If a level has index blocks,
+ * {@link IndexSection}s hold everything from its first paged message on. The same applies to the scheduled messages.
  */
 public final class QueueSnapshot {
 
@@ -38,6 +45,7 @@ public final class QueueSnapshot {
     static final int ENTRIES_WITHOUT_HEADERS = 2;
     static final int ENTRIES = 6;
     static final int SCHEDULED = 7;
+    static final int CLOCK = 40;
 
     /** Sorts pending dead letters before ready messages, in order of removal. */
     private static final long BEFORE_ALL = -1;
@@ -49,6 +57,9 @@ public final class QueueSnapshot {
         private List<ResidentEntry> residents = new ArrayList<>();
         private PagedIndex.@Nullable IndexSnapshot index;
         private long firstPagedSequence = Long.MAX_VALUE;
+        private List<IndexBlock> blocks = List.of();
+        private int nextBlock;
+        private long nextSequence;
         private int next;
 
         /** Unsettled messages that sort after the first paged one are merged into the index snapshot. */
@@ -77,9 +88,13 @@ public final class QueueSnapshot {
     /** Not copied: a position updated by compaction is equally valid. */
     private final List<ScheduledMessage> scheduled;
 
+    private @Nullable SteadyClock unwrittenClock;
     private boolean headWritten;
     private int level;
     private int nextScheduled;
+    private List<IndexBlock> scheduledBlocks = List.of();
+    private int nextScheduledBlock;
+    private long nextArrivalOrder;
 
     private QueueSnapshot(long id, long deliveredUpTo, Map<Long, Integer> failed, List<ScheduledMessage> scheduled) {
         this.id = id;
@@ -121,6 +136,8 @@ public final class QueueSnapshot {
             if (ready.hasPaged(number)) {
                 PrioritySnapshot target = open(levels, number);
                 target.index = ready.paged(number).snapshot();
+                target.blocks = durableBlocks(ready.paged(number).stored());
+                target.nextSequence = ready.nextSequence(number);
                 target.firstPagedSequence = ready.paged(number).firstSequence();
             }
         }
@@ -132,6 +149,19 @@ public final class QueueSnapshot {
             }
         }
         return snapshot;
+    }
+
+    /** Includes the scheduled messages that are in index blocks. */
+    public QueueSnapshot withScheduledBlocks(@Nullable StoredIndex stored, long nextOrder) {
+        scheduledBlocks = durableBlocks(stored);
+        nextArrivalOrder = nextOrder;
+        return this;
+    }
+
+    private static List<IndexBlock> durableBlocks(@Nullable StoredIndex stored) {
+        return stored == null
+                ? List.of()
+                : new BlockContents(stored.references(), List.of()).withoutTransient().blocks();
     }
 
     private static PrioritySnapshot open(PrioritySnapshot[] levels, int number) {
@@ -152,8 +182,21 @@ public final class QueueSnapshot {
         }
     }
 
+    /** Includes the queue's clock, which a queue needs only if it has deadlines or its clock has an offset. */
+    public QueueSnapshot withClock(SteadyClock clock, boolean hasExpiring) {
+        unwrittenClock = hasExpiring || !scheduled.isEmpty() || !scheduledBlocks.isEmpty() || clock.offsetMillis() != 0
+                ? clock
+                : null;
+        return this;
+    }
+
     /** Writes the next section into a buffer that fits at least one entry; returns whether more remain. */
     public boolean encodeNext(ByteBuffer out) {
+        if (unwrittenClock instanceof SteadyClock clock) {
+            out.put((byte) CLOCK).putLong(id).putLong(clock.millis()).putLong(clock.offsetMillis());
+            unwrittenClock = null;
+            return true;
+        }
         if (!headWritten || failed.hasNext()) {
             encodeHead(out);
             headWritten = true;
@@ -164,6 +207,10 @@ public final class QueueSnapshot {
             return hasMore();
         }
         PrioritySnapshot at = levels.get(level);
+        if (at.next == at.residents.size() && !at.blocks.isEmpty()) {
+            encodeNumbered(at, out);
+            return hasMore();
+        }
         out.put((byte) ENTRIES).putLong(id).putShort((short) at.number);
         if (at.next < at.residents.size()) {
             block.begin(out);
@@ -185,11 +232,39 @@ public final class QueueSnapshot {
         return hasMore();
     }
 
+    private void encodeNumbered(PrioritySnapshot at, ByteBuffer out) {
+        List<IndexBlock> blocks = nextItems(at.blocks, at.nextBlock);
+        List<IndexEntry> entries = new ArrayList<>();
+        at.nextBlock += blocks.size();
+        if (blocks.size() < IndexSection.MAX_ITEMS
+                && !requireNonNull(at.index).listNext(IndexSection.MAX_ITEMS - blocks.size(), entries)) {
+            level++;
+        }
+        // Recovery numbers the earlier entries from 0, and pending dead letters are among them.
+        new IndexSection(id, at.number, at.nextSequence, IndexSection.NO_BLOCK, new BlockContents(blocks, entries))
+                .encode(out, Math.max(0, at.residents.size() - at.firstPagedSequence));
+    }
+
+    private static <T> List<T> nextItems(List<T> all, int from) {
+        return all.subList(from, Math.min(all.size(), from + IndexSection.MAX_ITEMS));
+    }
+
     private boolean hasMore() {
-        return level < levels.size() || nextScheduled < scheduled.size();
+        return nextScheduledBlock < scheduledBlocks.size() || level < levels.size() || nextScheduled < scheduled.size();
     }
 
     private void encodeScheduled(ByteBuffer out) {
+        if (!scheduledBlocks.isEmpty()) {
+            List<IndexBlock> blocks = nextItems(scheduledBlocks, nextScheduledBlock);
+            List<IndexEntry> entries = blocks.isEmpty()
+                    ? nextItems(scheduled, nextScheduled).stream().map(ScheduledMessage::toIndexEntry).toList()
+                    : List.of();
+            nextScheduledBlock += blocks.size();
+            nextScheduled += entries.size();
+            new IndexSection(id, IndexSection.SCHEDULED, nextArrivalOrder, IndexSection.NO_BLOCK,
+                    new BlockContents(blocks, entries)).encode(out, 0);
+            return;
+        }
         out.put((byte) SCHEDULED).putLong(id);
         int count = Math.min(
                 scheduled.size() - nextScheduled, (out.remaining() - Integer.BYTES) / ScheduledMessage.ENCODED_BYTES);

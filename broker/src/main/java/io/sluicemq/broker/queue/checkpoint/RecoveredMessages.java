@@ -1,23 +1,35 @@
 package io.sluicemq.broker.queue.checkpoint;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.store.JournalReplayVisitor;
+import io.sluicemq.store.RecordSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import java.util.stream.Stream;
 import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +45,10 @@ public final class RecoveredMessages {
     private final PagedIndex[] levels;
     private final int[] expiring;
     private List<ScheduledMessage> scheduled = new ArrayList<>(0);
-    private final LongHashSet removed = new LongHashSet();
+    private final PositionSet removed = new PositionSet();
+    /** Null unless the checkpoint refers to index blocks. */
+    private @Nullable RecoveredBlocks blocks;
+    private long nextArrivalOrder;
     /** Positions that may be in both the checkpoint and the replay. */
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
@@ -45,6 +60,9 @@ public final class RecoveredMessages {
     private final RecoveredHolds holds = new RecoveredHolds();
     private boolean queueDeleted;
     private boolean paused;
+    private long clockOffsetMillis;
+    /** The time of the checkpoint or of the last replayed message, on the queue's clock. */
+    private long lastClockMillis;
 
     /** A message that had left the queue but had not reached its dead-letter target. */
     public record RecoveredDeadLetter(ScheduledMessage entry, DeadLetterMark mark) {}
@@ -59,14 +77,21 @@ public final class RecoveredMessages {
     public void onPublished(
             long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
-        long expiresAt = QueueEntry.expiresAt(publishedMillis, notBeforeMillis, ttlMillis, options.messageTtlMillis());
+        lastClockMillis = publishedMillis + clockOffsetMillis;
+        long dueAt = SteadyClock.shift(notBeforeMillis, clockOffsetMillis);
+        long expiresAt = QueueEntry.expiresAt(lastClockMillis, dueAt, ttlMillis, options.messageTtlMillis());
         int level = options.levelOf(priority);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(
-                    level, position, share, headerBytes, bodyBytes, expiresAt, notBeforeMillis, null, null));
+                    level, position, share, headerBytes, bodyBytes, expiresAt, dueAt, null, null));
         } else {
             add(level, position, share, headerBytes, bodyBytes, expiresAt);
         }
+    }
+
+    /** Returns the offset of the queue's clock. The wall clock measures the downtime, which is never negative. */
+    public long clockOffsetMillis(long nowEpochMillis) {
+        return Math.max(clockOffsetMillis, lastClockMillis - nowEpochMillis);
     }
 
     /** Marks a message that may be in the checkpoint although a later record publishes it. */
@@ -76,10 +101,14 @@ public final class RecoveredMessages {
 
     private void add(
             int level, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        open(level).append(position, share, headerBytes, bodyBytes, expiresAtMillis, null);
+    }
+
+    private PagedIndex open(int level) {
         if (levels[level] == null) {
             levels[level] = new PagedIndex();
         }
-        levels[level].append(position, share, headerBytes, bodyBytes, expiresAtMillis, null);
+        return levels[level];
     }
 
     public void onRemoved(long position) {
@@ -132,16 +161,27 @@ public final class RecoveredMessages {
     /** Returns whether a checkpoint piece is a {@link QueueSnapshot} section. */
     public static boolean isSection(ByteBuffer piece) {
         int kind = piece.get(piece.position());
-        return kind == QueueSnapshot.HEAD
+        return kind == QueueSnapshot.HEAD || kind == IndexSection.KIND
+                || kind == QueueSnapshot.CLOCK
                 || kind == QueueSnapshot.ENTRIES
                 || kind == QueueSnapshot.ENTRIES_WITHOUT_HEADERS
                 || kind == QueueSnapshot.SCHEDULED;
     }
 
     /** Loads a section of the checkpoint at position {@code checkpoint}; later messages may be replayed again. */
-    public void restore(ByteBuffer section, long checkpoint) throws MalformedRecordException {
+    public void restore(ByteBuffer section, long checkpoint, @Nullable RecordSource records)
+            throws MalformedRecordException {
+        if (IndexSection.isAt(section)) {
+            restore(IndexSection.decode(section), checkpoint, records);
+            return;
+        }
         int kind = section.get();
         section.getLong();
+        if (kind == QueueSnapshot.CLOCK) {
+            lastClockMillis = section.getLong();
+            clockOffsetMillis = section.getLong();
+            return;
+        }
         if (kind == QueueSnapshot.HEAD) {
             onDelivered(section.getLong());
             for (int remaining = section.getInt(); remaining > 0; remaining--) {
@@ -167,6 +207,124 @@ public final class RecoveredMessages {
                         markPossibleDuplicate(position);
                     }
                 });
+    }
+
+    private void restore(IndexSection section, long checkpoint, @Nullable RecordSource records)
+            throws MalformedRecordException {
+        if (section.replacedBlock() != IndexSection.NO_BLOCK) {
+            requireNonNull(blocks).addRebuilt(section.replacedBlock(), section.contents().entries());
+            return;
+        }
+        if (section.level() == IndexSection.SCHEDULED) {
+            nextArrivalOrder = section.nextSequence();
+        } else {
+            open(checked(section.level())).skipTo(section.nextSequence());
+        }
+        if (!section.contents().blocks().isEmpty()) {
+            blocks = blocks == null ? new RecoveredBlocks(requireNonNull(records)) : blocks;
+            blocks.add(section.level(), section.contents().blocks());
+        }
+        insert(section.level(), section.contents().entries(), checkpoint);
+    }
+
+    private void insert(int level, List<IndexEntry> entries, long checkpoint) {
+        if (level == IndexSection.SCHEDULED) {
+            entries.forEach(each -> scheduled.add(ScheduledMessage.of(each)));
+        } else {
+            open(level).insertAll(entries);
+        }
+        entries.stream().mapToLong(IndexEntry::position).filter(at -> at >= checkpoint)
+                .forEach(this::markPossibleDuplicate);
+    }
+
+    /**
+     * Loads the index blocks whose messages {@link #finish} or the queue must find in memory, and retains the others with
+     * their messages. Call before {@code finish}.
+     *
+     * @param moved the positions for which {@code moves} is not negative
+     * @throws java.io.UncheckedIOException if a block cannot be read
+     */
+    public void loadChangedBlocks(long checkpoint, LongUnaryOperator moves, PositionSet moved,
+            JournalReplayVisitor.LiveRecords live) {
+        if (blocks == null) {
+            return;
+        }
+        PositionSet needed = new PositionSet();
+        Stream.of(possibleDuplicates, deadLetterMarks.keySet(), holds.acknowledged().keySet(),
+                transfers == null ? Set.<Long>of() : transfers.positions())
+                .forEach(positions -> positions.forEach(position -> needed.add(finalPosition(position, moves))));
+        blocks.apply(new RecoveredBlocks.Replay() {
+            @Override
+            public boolean affects(long lowest, long highest) {
+                return queueDeleted || highest >= checkpoint || removed.overlaps(lowest, highest)
+                        || moved.overlaps(lowest, highest) || needed.overlaps(lowest, highest);
+            }
+
+            @Override
+            public void onLoaded(int level, List<IndexEntry> entries) {
+                insert(level, entries.stream().filter(each -> {
+                    long at = finalPosition(each.position(), moves);
+                    return at != MISSING && (!queueDeleted || needed.contains(at));
+                }).toList(), checkpoint);
+            }
+
+            @Override
+            public void onRebuilt(int level, IndexBlock block, List<IndexEntry> entries) {
+                onLoaded(level, level == IndexSection.SCHEDULED ? entries : number(entries, block, open(level)));
+            }
+        }, live);
+    }
+
+    /** Gives entries the free sequence numbers of a block and, if those are too few, new ones. */
+    private static List<IndexEntry> number(List<IndexEntry> entries, IndexBlock block, PagedIndex index) {
+        List<IndexEntry> numbered = new ArrayList<>();
+        long sequence = block.firstSequence();
+        for (IndexEntry each : entries) {
+            while (index.contains(sequence)) {
+                sequence++;
+            }
+            sequence = sequence > block.lastSequence() ? Math.max(sequence, index.nextSequence()) : sequence;
+            numbered.add(new IndexEntry(sequence++, each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                    each.expiresAtMillis()));
+        }
+        return numbered;
+    }
+
+    /** Returns the index blocks that are missing or corrupt, and treats them as empty from now on. */
+    public List<RecoveredBlocks.LostBlock> dropLostBlocks() {
+        List<RecoveredBlocks.LostBlock> lost = blocks == null ? List.of() : blocks.forEach(() -> true, _ -> {});
+        lost.forEach(each -> requireNonNull(blocks).addRebuilt(each.block().position(), List.of()));
+        return lost;
+    }
+
+    /** Returns whether a message can belong to the level of an {@link IndexSection}. */
+    public boolean mayBeInLevel(int level, CommitRecord.Publish message) {
+        return level == IndexSection.SCHEDULED
+                ? message.notBeforeMillis() != 0
+                : level == options.levelOf(message.priority());
+    }
+
+    /** Returns the unnumbered entry of a message whose index block is lost. Its header size is corrected on page-in. */
+    public IndexEntry rebuildEntry(CommitRecord.Publish message) {
+        long dueAt = SteadyClock.shift(message.notBeforeMillis(), clockOffsetMillis);
+        long expiresAt = QueueEntry.expiresAt(message.publishedMillis() + clockOffsetMillis, dueAt, message.ttlMillis(),
+                options.messageTtlMillis());
+        return new IndexEntry(ScheduledMessage.UNNUMBERED, message.position(),
+                BrokerJournal.share(message.payloadBytes(), message.queueIds().length), 0,
+                message.bodyBytes(), expiresAt, options.levelOf(message.priority()), dueAt);
+    }
+
+    /** Returns the index blocks of the level of an {@link IndexSection}. */
+    public List<IndexBlock> blocks(int level) {
+        return blocks == null ? List.of() : blocks.of(level);
+    }
+
+    public long retainedBlocks() {
+        return blocks == null ? 0 : blocks.retained();
+    }
+
+    public long nextArrivalOrder() {
+        return nextArrivalOrder;
     }
 
     private int checked(int level) throws MalformedRecordException {
@@ -214,7 +372,11 @@ public final class RecoveredMessages {
             PagedIndex remaining = unchanged ? found : new PagedIndex();
             int[] count = expiring;
             int priority = level;
-            found.forEach((position, share, headerBytes, bodyBytes, expires, message) -> {
+            // Only their sequence numbers order the entries among the blocks.
+            boolean keepsNumbers = !blocks(level).isEmpty();
+            remaining.skipTo(keepsNumbers ? found.nextSequence() : 0);
+            blocks(level).forEach(each -> count[priority] += (int) each.totals().expiring());
+            found.forEachNumbered((sequence, position, share, headerBytes, bodyBytes, expires, message) -> {
                 long at = unchanged ? position : finalPosition(position, moves);
                 if (at == MISSING || duplicates.contains(at) && !seen.add(at)) {
                     return;
@@ -233,7 +395,8 @@ public final class RecoveredMessages {
                     stillFailed.put(at, 0); // the new position no longer implies that it was delivered
                 }
                 if (!unchanged) {
-                    remaining.append(at, share, headerBytes, bodyBytes, expires, null);
+                    remaining.append(keepsNumbers ? sequence : remaining.nextSequence(), at, share, headerBytes,
+                            bodyBytes, expires, null);
                 }
             });
             levels[level] = remaining;
@@ -288,8 +451,9 @@ public final class RecoveredMessages {
         }
     }
 
-    /** Reports the position of each message. Call after {@link #finish}. */
-    public void forEachPosition(LongConsumer action) {
+    /** Reports the position of each message in memory, and of at most {@code maxStored} others. Call after {@link #finish}. */
+    public void forEachPosition(long maxStored, LongConsumer action) {
+        forEachStored(maxStored, each -> action.accept(each.position()));
         forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> action.accept(position));
         scheduled.forEach(entry -> action.accept(entry.location));
         holds.sends().forEach(send -> action.accept(send.location));
@@ -302,9 +466,26 @@ public final class RecoveredMessages {
         MessageCapacityCharge chargeOf(long position, int sizeBytes);
     }
 
-    /** Looks up each message's charge. Call after {@link #finish}. */
-    public void attachCharges(ChargeLookup lookup) {
+    private void forEachStored(long max, Consumer<IndexEntry> action) {
+        long[] remaining = {max};
+        if (blocks != null) {
+            blocks.forEach(() -> remaining[0] > 0, each -> {
+                if (remaining[0]-- > 0) {
+                    action.accept(each);
+                }
+            });
+        }
+    }
+
+    /** Looks up the charges of the messages that {@link #forEachPosition} reports. */
+    public void attachCharges(long maxStored, ChargeLookup lookup) {
         charges = new HashMap<>();
+        forEachStored(maxStored, each -> {
+            if (lookup.chargeOf(each.position(), each.headerBytes() + each.bodyBytes()
+                    + Message.OVERHEAD_BYTES) instanceof MessageCapacityCharge charge) {
+                charges.put(each.position(), charge);
+            }
+        });
         forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> {
             MessageCapacityCharge charge = lookup.chargeOf(position, headerBytes + bodyBytes + Message.OVERHEAD_BYTES);
             if (charge != null) {
@@ -352,7 +533,8 @@ public final class RecoveredMessages {
     }
 
     public long size() {
-        long count = (long) scheduled.size() + deadLetters.size() + holds.sends().size();
+        long count = (long) scheduled.size() + deadLetters.size() + holds.sends().size()
+                + (blocks == null ? 0 : blocks.entries());
         for (PagedIndex index : levels) {
             count += index == null ? 0 : index.size();
         }

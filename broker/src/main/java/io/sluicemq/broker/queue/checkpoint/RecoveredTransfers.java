@@ -51,6 +51,10 @@ public final class RecoveredTransfers {
         return byPosition.get(position);
     }
 
+    Set<Long> positions() {
+        return byPosition.keySet();
+    }
+
     public boolean isEmpty() {
         return byPosition.isEmpty();
     }

@@ -4,44 +4,58 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.Bound;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Assigns message groups to consumers. A group stays with one consumer, in order, until that consumer has ended and its
- * deliveries are settled. An unowned group goes to the eligible consumer with the fewest groups.
+ * deliveries are settled. An unowned group goes to the eligible consumer that has waited longest for one.
  *
- * <p>Groups are hashed into {@value #BUCKETS} lazily allocated buckets, which bounds memory. A message that the owner
- * filters out or has refused may go to another consumer without moving the group. Gets ignore groups. A bucket whose
- * owner has ended has at least one unsettled message.
+ * <p>A message that the owner filters out or has refused may go to another consumer without moving the group. Gets
+ * ignore groups. A message with a negative {@code JMSXGroupSeq} closes its group.
  *
- * <p>A message with a negative {@code JMSXGroupSeq} closes its group, which frees the bucket unless other groups use it.
+ * <p>The assignments count as topology memory. When that is short, the queue evicts its own least recently used groups
+ * that have no unsettled messages, which preserves the order of each group.
  */
 @LoopOwned
 public final class MessageGroups {
 
-    static final int BUCKETS = 1024;
-    /** Used while topology memory is short. Groups keep their order, but spread over fewer consumers. */
-    private static final int FEW_BUCKETS = 32;
+    /** An assignment with its map entry and the header of its name. */
+    private static final int GROUP_BYTES = 112;
+    private static final int BLOCK_BYTES = 2048;
 
-    private static final long BUCKETS_BYTES = 10L * BUCKETS;
-    private static final short SEVERAL_GROUPS = -1;
-    private static final short[] NO_HASHES = {};
-    private static final @Nullable QueueConsumer[] NO_OWNERS = {};
-    private static final int[] NO_COUNTS = {};
+    /** An eviction makes the consumers rescan the queue, so it removes this fraction of the idle groups at once. */
+    private static final int EVICTION_DIVISOR = 16;
+
+    private static final class Assignment {
+
+        /** Null if the group was closed and still has unsettled messages. */
+        @Nullable
+        QueueConsumer owner;
+        int unsettled;
+    }
 
     private final QueueConsumers consumers;
     private final Share memory;
-    /** Empty until the first delivery of a grouped message. */
-    private @Nullable QueueConsumer[] owners = NO_OWNERS;
-    private int[] unsettled = NO_COUNTS;
-    /** For each bucket, a positive hash of the only group that its owner has received, 0 for none, or several. */
-    private short[] groupHashes = NO_HASHES;
+
+    /** The groups with unsettled messages. Both maps are created for the first group. */
+    private Map<String, Assignment> active = Map.of();
+
+    /** The other groups, least recently used first. Their owners have not ended. */
+    private Map<String, Assignment> idle = Map.of();
+
+    private long assignments;
+    private long usedBytes;
+    private long reservedBytes;
+
     /** Number of resident ready messages that belong to a group. */
     private int readyMessages;
     /** The number of messages in a redelivery delay, by group; null if there are none. */
@@ -52,13 +66,12 @@ public final class MessageGroups {
         this.consumers = consumers;
     }
 
-    private int bucket(QueueEntry grouped) {
-        return bucket(requireNonNull(grouped.group()));
+    private @Nullable Assignment find(String group) {
+        return active.get(group) instanceof Assignment found ? found : idle.get(group);
     }
 
-    private int bucket(String group) {
-        int hash = group.hashCode() * 0x9E3779B9;
-        return hash >>> 32 - Integer.numberOfTrailingZeros(owners.length);
+    private @Nullable QueueConsumer ownerOf(QueueEntry entry) {
+        return entry.group() instanceof String group && find(group) instanceof Assignment found ? found.owner : null;
     }
 
     /** Returns whether any resident ready message belongs to a group. */
@@ -94,8 +107,7 @@ public final class MessageGroups {
 
     /** Returns the {@link MessageFilter#cost} of {@link #accepts}. */
     public long cost(QueueConsumer consumer, QueueEntry entry) {
-        String group = entry.group();
-        QueueConsumer owner = owners.length == 0 || group == null ? null : owners[bucket(group)];
+        QueueConsumer owner = ownerOf(entry);
         return consumer.matchCost(entry) + (owner == null || owner == consumer ? 0 : owner.matchCost(entry));
     }
 
@@ -128,25 +140,22 @@ public final class MessageGroups {
         if (delayed != null && delayed.containsKey(entry.group())) {
             return false;
         }
-        if (owners.length == 0) {
-            return true;
-        }
-        QueueConsumer owner = owners[bucket(entry)];
+        QueueConsumer owner = ownerOf(entry);
         return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry);
     }
 
     /**
-     * Returns {@code consumer} or, for an unowned group, an equally eligible one with fewer groups. If that one must
+     * Returns {@code consumer} or, for an unowned group, an equally eligible one whose turn it is. If that one must
      * first obtain shared credit, assigns the group to it and returns null; otherwise the consumer whose credit arrives
      * first would own every group.
      */
     public @Nullable QueueConsumer chooseConsumer(QueueEntry entry, QueueConsumer consumer) {
-        if (entry.group() == null || owners.length > 0 && owners[bucket(entry)] != null) {
+        if (entry.group() == null || ownerOf(entry) != null) {
             return consumer;
         }
         QueueConsumer chosen = consumer;
-        for (QueueConsumer each : consumers.all()) {
-            if (each.groups < chosen.groups
+        for (QueueConsumer each : consumers.awake()) {
+            if (each.latestGroup < chosen.latestGroup
                     && !each.browses()
                     && each.rank() == consumer.rank()
                     && (each.canTake()
@@ -159,8 +168,7 @@ public final class MessageGroups {
             }
         }
         if (chosen != consumer && !chosen.canTake()) {
-            owners[bucket(entry)] = chosen;
-            chosen.groups++;
+            assign(requireNonNull(entry.group()), chosen);
             chosen.mayMatch = true;
             return null;
         }
@@ -172,32 +180,77 @@ public final class MessageGroups {
                 || consumer.isPresettled() && entry.queue.options().sharedGroups()) {
             return;
         }
-        if (owners.length == 0) {
-            owners = new @Nullable QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4)
-                    ? BUCKETS
-                    : FEW_BUCKETS];
-            unsettled = new int[owners.length];
-            groupHashes = new short[owners.length];
+        String group = requireNonNull(entry.group());
+        Assignment assignment = assign(group, consumer);
+        if (assignment.owner != consumer) {
+            return;
         }
-        int bucket = bucket(entry);
-        if (owners[bucket] == null) {
-            owners[bucket] = consumer;
-            consumer.groups++;
-        }
-        if (owners[bucket] == consumer && !consumer.isPresettled()) {
-            unsettled[bucket]++;
+        if (!consumer.isPresettled()) {
+            assignment.unsettled++;
             entry.inGroup = true;
         }
-        if (owners[bucket] == consumer && isOnlyGroup(bucket, entry) && consumers.size() > 1 && closesGroup(entry)) {
-            free(bucket);
-            consumers.resetCursors();
+        if (idle.remove(group) != null) {
+            (assignment.unsettled > 0 ? active : idle).put(group, assignment);
+        }
+        if (closesGroup(entry)) {
+            assignment.owner = null;
+            if (idle.remove(group) != null) {
+                charge(-bytesOf(group));
+            }
+            if (consumers.size() > 1) {
+                consumers.resetCursors();
+            }
         }
     }
 
-    private boolean isOnlyGroup(int bucket, QueueEntry entry) {
-        short hash = (short) (1 + Math.floorMod(requireNonNull(entry.group()).hashCode(), Short.MAX_VALUE));
-        groupHashes[bucket] = groupHashes[bucket] == 0 || groupHashes[bucket] == hash ? hash : SEVERAL_GROUPS;
-        return groupHashes[bucket] == hash;
+    /** Returns a group's assignment, after giving it to the consumer if it has no owner. */
+    private Assignment assign(String group, QueueConsumer consumer) {
+        Assignment assignment = find(group);
+        if (assignment == null) {
+            if (usedBytes == 0) {
+                active = new HashMap<>(2);
+                idle = new LinkedHashMap<>(2);
+            } else if (usedBytes + bytesOf(group) > reservedBytes && !idle.isEmpty() && isMemoryShort()) {
+                evictIdle();
+            }
+            assignment = new Assignment();
+            idle.put(group, assignment);
+            charge(bytesOf(group));
+        }
+        if (assignment.owner == null) {
+            assignment.owner = consumer;
+            consumer.latestGroup = ++assignments;
+        }
+        return assignment;
+    }
+
+    /** The largest holders stop first, and groups never take the memory that is needed to declare a queue. */
+    private boolean isMemoryShort() {
+        return memory.headroom() < Math.max(reservedBytes, memory.maxLimit() / 8);
+    }
+
+    private void evictIdle() {
+        int count = Math.ceilDiv(idle.size(), EVICTION_DIVISOR);
+        Iterator<String> oldest = idle.keySet().iterator();
+        for (int i = 0; i < count; i++) {
+            usedBytes -= bytesOf(oldest.next());
+            oldest.remove();
+        }
+        Bound.MESSAGE_GROUPS.reached(memory.holder(), count);
+        consumers.resetCursors(); // a new owner must start with the messages that it has skipped
+    }
+
+    private static long bytesOf(String group) {
+        return GROUP_BYTES + 2L * group.length();
+    }
+
+    private void charge(long deltaBytes) {
+        usedBytes += deltaBytes;
+        long needed = Math.ceilDiv(usedBytes, BLOCK_BYTES) * BLOCK_BYTES;
+        if (needed != reservedBytes) {
+            memory.acquire(needed - reservedBytes);
+            reservedBytes = needed;
+        }
     }
 
     private static boolean closesGroup(QueueEntry entry) {
@@ -206,40 +259,44 @@ public final class MessageGroups {
                 && message.format().selectorValue(message, "JMSXGroupSeq") instanceof Integer number && number < 0;
     }
 
-    private void free(int bucket) {
-        requireNonNull(owners[bucket]).groups--;
-        owners[bucket] = null;
-        groupHashes[bucket] = 0;
-    }
-
     public void onSettled(QueueEntry entry) {
         entry.inGroup = false;
-        int bucket = bucket(entry);
-        unsettled[bucket]--;
-        if (unsettled[bucket] == 0 && owners[bucket] instanceof QueueConsumer owner
-                && (owner.hasEnded() || entry.queue.options().sharedGroups())) {
-            free(bucket);
+        String group = requireNonNull(entry.group());
+        Assignment assignment = active.get(group); // null after the queue was deleted
+        if (assignment == null || --assignment.unsettled > 0) {
+            return;
+        }
+        active.remove(group);
+        if (assignment.owner == null) {
+            charge(-bytesOf(group));
+        } else if (assignment.owner.hasEnded() || entry.queue.options().sharedGroups()) {
+            charge(-bytesOf(group));
             consumers.resetCursors();
+        } else {
+            idle.put(group, assignment);
         }
     }
 
-    /** Call once, when the queue is deleted. */
+    /** Call when the queue is deleted. */
     public void close() {
-        if (owners.length == BUCKETS) {
-            memory.release(BUCKETS_BYTES);
-        }
+        active = Map.of();
+        idle = Map.of();
+        charge(-usedBytes);
     }
 
-    /** Frees the consumer's buckets that have no unsettled messages. */
+    /** Frees the consumer's groups that have no unsettled messages. */
     public void onConsumerEnded(QueueConsumer consumer) {
-        boolean freed = false;
-        for (int bucket = 0; bucket < owners.length; bucket++) {
-            if (owners[bucket] == consumer && unsettled[bucket] == 0) {
-                free(bucket);
-                freed = true;
+        long freedBytes = 0;
+        for (var groups = idle.entrySet().iterator(); consumer.latestGroup > 0 && groups.hasNext();) {
+            Map.Entry<String, Assignment> each = groups.next();
+            if (each.getValue().owner == consumer) {
+                freedBytes += bytesOf(each.getKey());
+                groups.remove();
             }
         }
-        if (freed) {
+        if (freedBytes > 0) {
+            idle = new LinkedHashMap<>(idle); // a map never shrinks its table
+            charge(-freedBytes);
             consumers.resetCursors();
         }
     }

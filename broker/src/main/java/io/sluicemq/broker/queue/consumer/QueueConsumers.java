@@ -1,9 +1,12 @@
 package io.sluicemq.broker.queue.consumer;
 
 import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.QueueEntryOwner;
+import io.sluicemq.broker.queue.index.ReadyMessages;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,18 +29,25 @@ public final class QueueConsumers {
     }
 
     private final boolean singleActive;
+    private final ReadyMessages ready;
     private final List<QueueConsumer> all = new ArrayList<>();
     private final List<PriorityRotation> rotations = new ArrayList<>(1);
     private @Nullable QueueConsumer active;
-    /** Index after the consumer served last; filtering consumers rejoin the rotation from here. */
-    private int roundRobinStart;
+    /** Null until a consumer has a selector. */
+    private @Nullable IdleConsumers idle;
+
+    private long lastNumber;
+
+    /** The number of the consumer served last; filtering consumers rejoin the rotation after it. */
+    private long lastServed;
     private int filtering;
     private int browsing;
     private int local;
     private int ofShards;
     private int sharing;
 
-    public QueueConsumers(boolean singleActive) {
+    public QueueConsumers(boolean singleActive, ReadyMessages ready) {
+        this.ready = ready;
         this.singleActive = singleActive;
     }
 
@@ -122,7 +132,14 @@ public final class QueueConsumers {
     }
 
     public void add(QueueConsumer consumer) {
+        if (idle == null && consumer.spec().filter() != null) {
+            idle = new IdleConsumers(ready, all);
+        }
+        consumer.number = ++lastNumber;
         all.add(consumer);
+        if (idle != null) {
+            idle.add(consumer);
+        }
         local += consumer.isLocal() ? 1 : 0;
         ofShards += consumer.client().isShard() ? 1 : 0;
         if (consumer.filters()) {
@@ -148,8 +165,8 @@ public final class QueueConsumers {
         all.remove(index);
         local -= consumer.isLocal() ? 1 : 0;
         ofShards -= consumer.client().isShard() ? 1 : 0;
-        if (index < roundRobinStart) {
-            roundRobinStart--;
+        if (idle != null) {
+            idle.remove(consumer);
         }
         if (consumer.filters()) {
             filtering--;
@@ -182,6 +199,9 @@ public final class QueueConsumers {
 
     /** Adds a consumer to the rotation if it can take a message and is not already there. */
     public void offer(QueueConsumer consumer) {
+        if (idle != null) {
+            idle.wake(consumer);
+        }
         consumer.mayMatch = true;
         if (!consumer.inRotation && consumer.canTake() && isEligible(consumer)) {
             consumer.inRotation = true;
@@ -189,14 +209,54 @@ public final class QueueConsumers {
         }
     }
 
-    /** Returns the consumer at a zero-based offset in round-robin order. */
-    public QueueConsumer roundRobin(int offset) {
-        return all.get((roundRobinStart + offset) % all.size());
+    /** Returns the consumers without those whose selectors are known to match no ready message. */
+    public List<QueueConsumer> awake() {
+        return idle == null ? all : idle.awake();
+    }
+
+    /** Returns a copy of {@link #awake} in round-robin order. */
+    public QueueConsumer[] roundRobin() {
+        List<QueueConsumer> awake = awake();
+        int start = 0;
+        while (start < awake.size() && awake.get(start).number <= lastServed) {
+            start++;
+        }
+        QueueConsumer[] ordered = new QueueConsumer[awake.size()];
+        for (int i = 0; i < ordered.length; i++) {
+            ordered[i] = awake.get((start + i) % ordered.length);
+        }
+        return ordered;
+    }
+
+    /** Call when a filtering consumer has examined every ready message. */
+    public void onCaughtUp(QueueConsumer consumer) {
+        consumer.mayMatch = false;
+        if (idle != null && !consumer.inRotation) {
+            idle.onCaughtUp(consumer);
+        }
+    }
+
+    /** Adds the consumers that may match a message to those that are {@link #awake}. */
+    public void wakeFor(QueueEntry entry) {
+        if (idle == null || idle.isEmpty()) {
+            return;
+        } else if (entry.message.hasContent()) {
+            idle.wakeCandidates(entry.queue.propertiesOf(entry.message));
+        } else {
+            idle.wakeAll();
+        }
+    }
+
+    /** Call when a message has received its sequence number. Without this call, it is offered to every consumer. */
+    public void onAppended(QueueEntryOwner queue, Message message, int level, long sequence) {
+        if (idle != null && !idle.isEmpty()) {
+            idle.onAppended(level, sequence, queue.propertiesOf(message));
+        }
     }
 
     public void onDelivered(QueueConsumer consumer, boolean grouped) {
         if (filtering > 0 || grouped) {
-            roundRobinStart = all.indexOf(consumer) + 1;
+            lastServed = consumer.number;
         }
     }
 
@@ -222,9 +282,11 @@ public final class QueueConsumers {
 
     /** Offers a new message to filtering consumers; if {@code reading}, skips those that the read will wake. */
     public void offerFiltering(boolean grouped, boolean reading) {
+        if (idle != null) {
+            idle.wakeIfBehind();
+        }
         if (filtering > 0 || grouped) {
-            for (int i = 0; i < all.size(); i++) {
-                QueueConsumer consumer = roundRobin(i);
+            for (QueueConsumer consumer : roundRobin()) {
                 if ((grouped || consumer.filters()) && !(reading && consumer.isScanPending())) {
                     offer(consumer);
                 }
@@ -234,9 +296,9 @@ public final class QueueConsumers {
 
     /** Offers a requeued message to filtering consumers, whose cursors may have passed it. */
     public void onRequeued(QueueEntry entry, int level, boolean grouped) {
+        wakeFor(entry);
         if (filtering > 0 || grouped) {
-            for (int i = 0; i < all.size(); i++) {
-                QueueConsumer consumer = roundRobin(i);
+            for (QueueConsumer consumer : roundRobin()) {
                 if (grouped || consumer.filters()) {
                     // A browser may have seen it already.
                     if (!consumer.browses() && (!entry.message.hasContent()
@@ -252,8 +314,10 @@ public final class QueueConsumers {
 
     /** Makes consumers rescan after a message group has lost its owner. */
     void resetCursors() {
-        for (int i = 0; i < all.size(); i++) {
-            QueueConsumer consumer = roundRobin(i);
+        if (idle != null) {
+            idle.wakeAll();
+        }
+        for (QueueConsumer consumer : roundRobin()) {
             if (!consumer.browses()) {
                 consumer.cursor().reset();
                 offer(consumer);
@@ -263,8 +327,7 @@ public final class QueueConsumers {
 
     /** Called when message groups start or stop making unfiltered consumers scan. */
     void resetUnfilteredCursors() {
-        for (int i = 0; i < all.size(); i++) {
-            QueueConsumer consumer = roundRobin(i);
+        for (QueueConsumer consumer : roundRobin()) {
             if (!consumer.filters()) {
                 consumer.cursor().reset();
                 offer(consumer);

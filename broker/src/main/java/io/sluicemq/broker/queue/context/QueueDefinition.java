@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param id the id under which its messages are journaled or paged
  * @param durable whether the queue and its persistent messages survive a restart
  * @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null
+ * @param holder the queue below the user who declared it
  */
 public record QueueDefinition(
         QueueSpec spec, QueueOptions options, long id, boolean durable, @Nullable ConnectionIdentity owner,
-        CapacityAccount account) {}
+        CapacityAccount account, Holder holder) {}

@@ -4,8 +4,11 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +29,17 @@ public interface QueueJournal {
 
     /** Removes all messages in the index. */
     void discard(PagedIndex messages, boolean queueDeleted);
+
+    /** Removes all messages in blocks that have been taken out of an index. */
+    void discard(List<IndexBlock> blocks, boolean queueDeleted);
+
+    /** Runs {@code task} when the removal of all durable messages in discarded blocks has been recorded. */
+    void afterDiscards(Runnable task);
+
+    IndexBlockStore indexBlocks();
+
+    /** Records the queue's deletion with priority if that frees space in a full journal, and returns whether it did. */
+    boolean tryDeleteFromFullJournal();
 
     /** Calls {@code removeOne} until it returns false, over several loop iterations if there are many messages. */
     void discardInSlices(BooleanSupplier removeOne);

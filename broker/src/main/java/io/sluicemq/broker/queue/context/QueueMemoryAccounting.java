@@ -3,7 +3,6 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
-import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import org.jspecify.annotations.Nullable;
 
 /** Counts the message memory that queues use, and tells them when to page. Called on the queue's loop. */
@@ -41,5 +40,4 @@ public interface QueueMemoryAccounting {
      */
     OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained);
 
-    UnackedAllowance.Pool unackedPool();
 }

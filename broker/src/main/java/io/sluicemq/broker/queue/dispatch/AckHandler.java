@@ -166,6 +166,7 @@ public final class AckHandler {
             return;
         }
         entry.markReady();
+        queue.search.onRequeued(queue.ready.level(entry), entry.sequence);
         queue.pending.requeue(entry);
         queue.consumers.onRequeued(entry, queue.ready.level(entry), queue.groups.anyReady());
         if (entry.expiresAtMillis != QueueEntry.NEVER) {
@@ -179,6 +180,7 @@ public final class AckHandler {
         queue.pending.onAdded(entry);
         queue.consumers.onRequeued(entry, level, queue.groups.anyReady());
         dispatcher.onRequeuedPaged(level, entry.sequence);
+        queue.search.onRequeued(level, entry.sequence);
         pager.requeue(entry);
         expiry.trackPaged();
     }

@@ -12,7 +12,7 @@ final class ConsumerDrainTracker {
 
     /** See {@link Dispatcher#isDrained}; {@code limitChanges} is the consumer's count when the drain began. */
     private record DrainRequest(QueueConsumer consumer, int limitChanges, long pageInTarget, long[] ends,
-            Runnable callback) {}
+            long endedPauses, Runnable callback) {}
 
     private final Dispatcher dispatcher;
     private final List<DrainRequest> requests = new ArrayList<>(0);
@@ -22,13 +22,14 @@ final class ConsumerDrainTracker {
     }
 
     void add(QueueConsumer consumer, long pageInTarget, long[] ends, Runnable callback) {
-        requests.add(new DrainRequest(consumer, consumer.limitChanges(), pageInTarget, ends, callback));
+        requests.add(new DrainRequest(consumer, consumer.limitChanges(), pageInTarget, ends, dispatcher.endedPauses(),
+                callback));
     }
 
     void check() {
         for (int i = 0; i < requests.size(); i++) {
             DrainRequest drain = requests.get(i);
-            if (dispatcher.isDrained(drain.consumer, drain.pageInTarget, drain.ends)) {
+            if (isComplete(drain)) {
                 requests.remove(i);
                 drain.consumer.limitToDelivered(drain.limitChanges);
                 drain.callback.run();
@@ -36,5 +37,12 @@ final class ConsumerDrainTracker {
                 i = -1;
             }
         }
+    }
+
+    /** Under a dispatch rate, a drain ends with the next delivery. A client would time out before all its credit is used. */
+    private boolean isComplete(DrainRequest drain) {
+        return dispatcher.awaitsRate(drain.consumer)
+                ? dispatcher.endedPauses() > drain.endedPauses
+                : dispatcher.isDrained(drain.consumer, drain.pageInTarget, drain.ends);
     }
 }

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -18,8 +19,14 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class ConsumerMemoryTracker {
 
+    /** A consumer with fewer messages is not the cause of the shortage, and waits for the others to release memory. */
+    private static final int MIN_STALLED_MESSAGES = 1024;
+
     private final QueueState queue;
     private final Runnable dispatch;
+
+    /** False if no consumer has an exhausted allowance. */
+    private boolean mayBeExhausted;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
     private @Nullable Map<ConnectionIdentity, UnackedAllowance> allowances;
 
@@ -32,6 +39,7 @@ final class ConsumerMemoryTracker {
     void onDelivered(QueueConsumer consumer, Message message) {
         if (!consumer.isPresettled()) {
             allowance(consumer).add(message);
+            mayBeExhausted |= allowance(consumer).isExhausted();
         }
         if (consumer.hasEnded()) {
             return;
@@ -54,13 +62,22 @@ final class ConsumerMemoryTracker {
         }
     }
 
+    /** A connection is a separate holder for each queue, so that its backlog from one does not stop the others. */
+    private Holder holderOf(@Nullable ConnectionIdentity client) {
+        return client != null && client.holder() instanceof Holder connection
+                ? new Holder(connection.parent(), connection.kind(), connection.name() + " on queue " + queue.name())
+                : queue.holder;
+    }
+
     private UnackedAllowance allowance(QueueConsumer consumer) {
         if (consumer.allowance == null) {
             if (allowances == null) {
                 allowances = new IdentityHashMap<>(1);
             }
             consumer.allowance = allowances.computeIfAbsent(
-                    consumer.client(), client -> queue.services.newAllowance(this::resume));
+                    consumer.client(), client -> queue.services.newAllowance(
+                            holderOf(client),
+                            this::resume));
             consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
         }
         return consumer.allowance;
@@ -74,6 +91,36 @@ final class ConsumerMemoryTracker {
                 dispatch.run();
             }
         });
+    }
+
+    /**
+     * Sends an error to the consumers that would wait forever for their allowance, and conclude that the queue is empty.
+     * A consumer that has only prefetched its messages continues when it acknowledges them.
+     */
+    void failStalledConsumers() {
+        if (!mayBeExhausted || queue.ready.size() == 0) {
+            return;
+        }
+        mayBeExhausted = false;
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            if (consumer.allowance != null && consumer.allowance.isExhausted()) {
+                mayBeExhausted = true;
+                if (!consumer.limitReported && consumer.isLocal() && consumer.unsettled() >= MIN_STALLED_MESSAGES
+                        && consumer.accumulatesUnsettled()) {
+                    fail(consumer);
+                }
+            }
+        }
+    }
+
+    private void fail(QueueConsumer consumer) {
+        consumer.limitReported = true;
+        String reason = "the memory for unacknowledged messages is exhausted after " + consumer.unsettled()
+                + " messages; commit or acknowledge more often, or raise limits.message-memory";
+        queue.services.limitAudit()
+                .accept("delivery from " + queue + " to " + consumer.client() + ", because " + reason);
+        // Use a separate task: a protocol on this loop requeues the deliveries at once.
+        queue.loop().execute(() -> consumer.send(queue.loop(), () -> consumer.sink().onUnacknowledgedLimit(reason)));
     }
 
     int unackedAtLimit(ConnectionIdentity client) {

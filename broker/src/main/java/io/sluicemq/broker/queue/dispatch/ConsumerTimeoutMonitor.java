@@ -87,7 +87,7 @@ public final class ConsumerTimeoutMonitor {
             if (timer != null) {
                 timer.cancel();
             }
-            timer = queue.loop().schedule(delayNanos, this::check);
+            timer = queue.loop().scheduleTimeout(delayNanos, this::check);
         }
 
         private void check() {

@@ -9,6 +9,8 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.ShardPath;
@@ -32,14 +34,14 @@ public final class Dispatcher {
     private final PendingGets gets;
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
-    /** Null if the queue has no selector. */
-    private final @Nullable DeferredSelector selector;
-
     private final SelectorScanner scanner;
     private final QueuePager pager;
+    final SnapshotRef<Long> limitingRate = new SnapshotRef<>(0L);
     private boolean dispatching;
     private boolean dispatchAgain;
     private boolean suspended;
+    /** Null unless the queue has had a dispatch rate. */
+    private @Nullable DispatchThrottle throttle;
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
@@ -49,12 +51,39 @@ public final class Dispatcher {
         this.scanner = new SelectorScanner(queue, pager, this);
         this.gets = new PendingGets(queue, this);
         this.consumerMemory = new ConsumerMemoryTracker(queue, this::dispatch);
-        this.selector = queue.options().filter() == null ? null : new DeferredSelector(queue, this::onReadCompleted);
     }
 
     /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
     public void suspend(boolean suspend) {
         suspended = suspend;
+    }
+
+    /** @param messagesPerSecond may be {@link Quota#UNLIMITED} */
+    public void setMaxRate(long messagesPerSecond) {
+        if (throttle == null && messagesPerSecond != Quota.UNLIMITED) {
+            throttle = new DispatchThrottle(queue, this);
+        }
+        if (throttle != null) {
+            throttle.setRate(messagesPerSecond);
+        }
+    }
+
+    /** Returns the dispatch rate in messages per second if ready messages wait for it, or 0. May be called on any loop. */
+    public long limitingRate() {
+        return limitingRate.get();
+    }
+
+    boolean isThrottled(QueueConsumer consumer) {
+        return throttle != null && throttle.blocks(consumer);
+    }
+
+    long endedPauses() {
+        return throttle == null ? 0 : throttle.endedPauses();
+    }
+
+    /** Returns whether only the dispatch rate may keep a message from the consumer. */
+    boolean awaitsRate(QueueConsumer consumer) {
+        return isThrottled(consumer) && consumer.hasDemand() && queue.ready.size() > 0 && !dispatching && !suspended;
     }
 
     public boolean isSuspended() {
@@ -89,6 +118,7 @@ public final class Dispatcher {
         if (queue.ready.size() > 0) {
             readAhead();
             requestCredit();
+            consumerMemory.failStalledConsumers();
         } else if (!gets.isEmpty()) {
             serveGets(); // the messages they waited for are gone
         }
@@ -110,11 +140,13 @@ public final class Dispatcher {
         if (grouped || queue.consumers.hasFiltering()) {
             queue.consumers.offerFiltering(grouped, scanner.isReading());
             dispatch();
+        } else {
+            consumerMemory.failStalledConsumers();
         }
     }
 
     private boolean dispatchOne() {
-        boolean headResident = head() != null;
+        boolean headResident = queue.ready.first() != null;
         boolean grouped = queue.groups.anyReady();
         if (!headResident && (queue.ready.size() == 0 || !grouped && !queue.consumers.hasFiltering())) {
             return false;
@@ -123,6 +155,10 @@ public final class Dispatcher {
         if (consumer == null) {
             return false;
         }
+        if (throttle != null && throttle.blocks(consumer)) {
+            throttle.offerAfterPause(consumer);
+            return true;
+        }
         boolean filters = consumer.filters() || grouped;
         QueueEntry entry = filters ? nextFor(consumer) : nextUnexpired();
         if (entry == null) {
@@ -130,8 +166,9 @@ public final class Dispatcher {
                 // All resident messages had expired; keep the consumer available for the next page-in.
                 queue.consumers.offer(consumer);
             }
-            // A filtering consumer rejoins the rotation after the next enqueue or read.
-            consumer.mayMatch &= !filters || consumer.isScanPending();
+            if (filters && !consumer.isScanPending()) {
+                queue.consumers.onCaughtUp(consumer); // it rejoins the rotation after the next enqueue or read
+            }
             return true;
         }
         if (!filters && !(consumer.linkRule == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
@@ -155,20 +192,11 @@ public final class Dispatcher {
         return true;
     }
 
-    private @Nullable QueueEntry head() {
-        return selector == null ? queue.ready.first() : selector.firstMatch();
-    }
-
-    /** Returns whether dispatch waits for the queue's selector to be evaluated. */
-    public boolean awaitsSelector() {
-        return selector != null && selector.isWaiting();
-    }
-
     @Nullable
     QueueEntry nextUnexpired() {
-        QueueEntry entry = head();
+        QueueEntry entry = queue.ready.first();
         while (entry != null && removeIfUntimely(entry)) {
-            entry = head();
+            entry = queue.ready.first();
         }
         return entry;
     }
@@ -205,7 +233,7 @@ public final class Dispatcher {
     }
 
     boolean isExpired(QueueEntry entry) {
-        return entry.waited && entry.expiresAtMillis <= queue.loop().currentTimeMillis();
+        return entry.waited && entry.expiresAtMillis <= queue.clock().millis();
     }
 
     private void requestCredit() {
@@ -217,17 +245,20 @@ public final class Dispatcher {
             requestCredit(active);
             return;
         }
-        List<QueueConsumer> all = queue.consumers.all();
-        for (int i = 0; i < all.size(); i++) {
-            requestCredit(all.get(i));
+        // A grant from this loop changes the list.
+        for (QueueConsumer consumer : queue.consumers.awake().toArray(QueueConsumer[]::new)) {
+            requestCredit(consumer);
         }
     }
 
     /** Skips a consumer without a match: two of them would pass the shared credit back and forth forever. */
     private void requestCredit(QueueConsumer consumer) {
+        if (isThrottled(consumer)) {
+            return;
+        }
         boolean scans = consumer.filters() || queue.groups.anyReady();
         boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
-        if (scans ? consumer.mayMatch : headAvailable && !awaitsSelector()) {
+        if (scans ? consumer.mayMatch : headAvailable) {
             consumer.requestCredit(queue.loop());
         }
     }
@@ -242,10 +273,9 @@ public final class Dispatcher {
         return queue.consumers.hasUnfiltered() || needsHead();
     }
 
-    /** Returns whether a get needs the first message, or the queue's selector, which discards only at the head. */
+    /** Returns whether a get needs the first message. */
     public boolean needsHead() {
-        return !gets.isEmpty() || selector != null && queue.consumers.hasNonBrowsing()
-                && !queue.consumers.hasUnfiltered();
+        return !gets.isEmpty();
     }
 
     private void take(QueueEntry entry, QueueConsumer consumer) {
@@ -257,10 +287,14 @@ public final class Dispatcher {
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
         ShardPath.inheritDeliveries(entry);
+        if (throttle != null) {
+            throttle.onDelivered(consumer);
+        }
         consumer.onDelivered(entry.windowBytes());
         consumerMemory.onDelivered(consumer, entry.message);
         queue.consumers.onDelivered(consumer, queue.groups.anyReady());
         queue.groups.onDelivered(entry, consumer);
+        queue.search.onDelivered(entry, consumer.filters());
         if (consumer.isPresettled()) {
             queue.dequeue.remove(entry, RemovalReason.AUTO_ACKNOWLEDGED, false, null);
             consumerMemory.updateInFlight(consumer);
@@ -299,8 +333,8 @@ public final class Dispatcher {
     public boolean tryDispatchDirectly(
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
         if (!queue.consumers.hasFiltering() || queue.groups.anyReady() && queue.consumers.hasUnfiltered()
-                || waited && expiresAt <= queue.loop().currentTimeMillis()
-                || queue.options().lastValueKey() != null
+                || waited && expiresAt <= queue.clock().millis()
+                || queue.options().lastValueKey() != null || (throttle != null && throttle.isPaused())
                 || dispatching || queue.dequeue.isDeadLetterBacklogFull()
                 || queue.ready.resident() == 0 && !queue.ready.hasPaged(level)) {
             return false;
@@ -311,7 +345,7 @@ public final class Dispatcher {
         QueueConsumer receiver = scanner.findReceiver(entry, level, queue.consumers);
         dispatching = false;
         if (receiver != null) {
-            queue.ready.takeSequence(level);
+            queue.consumers.onAppended(queue, message, level, queue.ready.takeSequence(level));
             entry.position = position;
             entry.share = share;
             queue.memory.retain(message);
@@ -356,7 +390,7 @@ public final class Dispatcher {
 
     boolean canTake(QueueConsumer consumer) {
         return (gets.isNext(consumer) || consumer.canTake() && queue.consumers.isEligible(consumer))
-                && !suspended
+                && !suspended && !isThrottled(consumer)
                 && !queue.dequeue.isDeadLetterBacklogFull();
     }
 
@@ -474,6 +508,11 @@ public final class Dispatcher {
         consumerMemory.onSettled(entry.assignedConsumer(), entry.message);
     }
 
+    /** See {@link ConsumerMemoryTracker#failStalledConsumers}. */
+    public void checkUnacknowledgedLimit() {
+        consumerMemory.failStalledConsumers();
+    }
+
     public void onConsumerEnded(QueueConsumer consumer) {
         consumerMemory.onEnded(consumer);
     }
@@ -507,9 +546,6 @@ public final class Dispatcher {
         if (queue.ready.size() == 0 || !consumer.hasDemand() || !queue.consumers.isEligible(consumer)
                 || queue.dequeue.isDeadLetterBacklogFull()) {
             return true;
-        }
-        if (awaitsSelector()) {
-            return false;
         }
         // With an open window it has already received every resident match.
         if (consumer.isScanPending() && consumer.isWindowOpen()) {

@@ -63,7 +63,7 @@ final class PendingGets {
             QueueConsumer receiver = gets.peek().receiver;
             QueueEntry entry = null;
             if (!removed && queue.ready.size() > 0) {
-                if (receiver.isScanPending()) {
+                if (receiver.isScanPending() || dispatcher.isThrottled(receiver)) {
                     return;
                 }
                 entry = receiver.scans ? dispatcher.nextFor(receiver) : dispatcher.nextUnexpired();

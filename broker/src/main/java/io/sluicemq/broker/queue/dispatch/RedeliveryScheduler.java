@@ -70,7 +70,8 @@ public final class RedeliveryScheduler {
     /** Starts the delay of a settled entry. */
     void add(QueueEntry entry) {
         if (allowance == null) {
-            allowance = queue.services.newAllowance(() -> queue.loop().execute(queue::onRedeliveriesChanged));
+            allowance =
+                    queue.services.newAllowance(queue.holder, () -> queue.loop().execute(queue::onRedeliveriesChanged));
         }
         if (heap == null) {
             heap = new PriorityQueue<>();
@@ -94,7 +95,7 @@ public final class RedeliveryScheduler {
         long waitNanos = TimeUnit.MILLISECONDS.toNanos(delayMillis) - (now - failedAtNanos);
         if (entry.expiresAtMillis != QueueEntry.NEVER) {
             // The extra millisecond covers rounding, so that the message has expired when it is requeued.
-            long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.loop().currentTimeMillis()) + 1;
+            long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.clock().millis()) + 1;
             waitNanos = Math.min(waitNanos, TimeUnit.MILLISECONDS.toNanos(ttlMillis));
         }
         requireNonNull(heap).add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.queue.dispatch;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
@@ -35,6 +34,9 @@ final class SelectorScanner {
     /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
     private static final long MIN_COUNTED_COST = 1024;
 
+    /** The messages that a consumer with search keys examines before it consults the index again. */
+    private static final int SEARCH_STEP = 4;
+
     private final QueueState queue;
     private final Dispatcher dispatcher;
     private final ReadyMessages ready;
@@ -55,18 +57,26 @@ final class SelectorScanner {
         this.pager = pager;
         this.dispatcher = dispatcher;
         this.ready = queue.ready;
-        this.accepts = queue.groups::accepts;
+        this.accepts = this::examine;
+    }
+
+    private boolean examine(QueueConsumer consumer, QueueEntry entry) {
+        queue.search.onExamined(consumer.searchKeys, entry.message, ready.level(entry), entry.sequence);
+        return queue.groups.accepts(consumer, entry);
+    }
+
+    /** Moves the consumer's cursor past the messages that the search index excludes. */
+    private void skipToCandidate(QueueConsumer consumer, int level) {
+        if (!consumer.searchKeys.isEmpty()) {
+            ConsumerCursor cursor = consumer.cursor();
+            cursor.advanceTo(level, queue.search.nextCandidate(consumer.searchKeys, level, cursor.position(level)));
+        }
     }
 
     /** Pays for evaluating the message, or returns true and continues the consumer's scan on its next turn. */
     private boolean mustYield(QueueConsumer consumer, QueueEntry entry) {
-        long cost = Math.min(queue.groups.cost(consumer, entry), MessageFilter.MAX_COST);
+        long cost = queue.groups.cost(consumer, entry);
         if (cost < MIN_COUNTED_COST) {
-            return false;
-        }
-        if (consumer.filterCost(entry) > MessageFilter.MAX_COST) {
-            queue.services.limitAudit().accept("selector of consumer '" + consumer.spec().tag() + "' on " + queue
-                    + " over the matching work limit; the consumer skips the message");
             return false;
         }
         ConsumerCursor cursor = consumer.cursor();
@@ -93,14 +103,18 @@ final class SelectorScanner {
                 return entry;
             }
             ResidentMessageList residents = ready.residents(level);
-            if (residents != null) {
-                entry = residents.firstFor(consumer, accepts, cursor.position(level), scanBudget, mustYield);
+            while (residents != null) {
+                skipToCandidate(consumer, level);
+                int max = consumer.searchKeys.isEmpty() ? scanBudget : Math.min(scanBudget, SEARCH_STEP);
+                entry = residents.firstFor(consumer, accepts, cursor.position(level), max, mustYield);
                 scanBudget -= residents.scanned();
                 if (entry != null) {
                     return entry;
+                } else if (residents.stoppedAt() == Long.MAX_VALUE) {
+                    break;
                 }
-                if (residents.stoppedAt() != Long.MAX_VALUE) {
-                    cursor.advanceTo(level, residents.stoppedAt());
+                cursor.advanceTo(level, residents.stoppedAt());
+                if (scanBudget == 0 || cursor.yielded) {
                     yieldScan(consumer);
                     return null;
                 }
@@ -108,6 +122,7 @@ final class SelectorScanner {
             if (ready.hasPaged(level)) {
                 PagedIndex index = ready.paged(level);
                 cursor.advanceTo(level, index.firstSequence());
+                skipToCandidate(consumer, level);
                 long first = index.firstFrom(cursor.position(level));
                 if (first != Long.MAX_VALUE) {
                     cursor.advanceTo(level, first);
@@ -162,7 +177,7 @@ final class SelectorScanner {
             if (entry != null && accepts.test(consumer, entry)) {
                 return entry;
             }
-            if (entry == null && ready.isPaged(level, sequence)) {
+            if (entry == null && (ready.isPaged(level, sequence) || ready.isStored(level, sequence))) {
                 awaitRead(consumer, level);
                 return null;
             }
@@ -219,15 +234,16 @@ final class SelectorScanner {
     @Nullable
     QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
         QueueConsumer receiver = null;
-        for (int i = 0; i < consumers.size(); i++) {
-            QueueConsumer consumer = consumers.roundRobin(i);
+        consumers.wakeFor(entry);
+        QueueConsumer[] candidates = consumers.roundRobin();
+        for (QueueConsumer consumer : candidates) {
             if (!isCaughtUp(consumer, level, entry.sequence) || isOutranked(consumer, receiver)) {
                 continue;
             }
             if (mustYield(consumer, entry)) {
                 return null; // the consumers read the message later
             }
-            if (!accepts.test(consumer, entry)) {
+            if (!queue.groups.accepts(consumer, entry)) {
                 consumer.cursor().markScanned(level, entry.sequence);
             } else if (dispatcher.canTake(consumer)) {
                 if (consumer.browses()) {
@@ -238,8 +254,8 @@ final class SelectorScanner {
                 }
             }
         }
-        for (int i = 0; receiver != null && i < consumers.size(); i++) {
-            QueueConsumer consumer = consumers.roundRobin(i);
+        for (int i = 0; receiver != null && i < candidates.length; i++) {
+            QueueConsumer consumer = candidates[i];
             if (!consumer.browses() && isCaughtUp(consumer, level, entry.sequence)) {
                 consumer.cursor().markScanned(level, entry.sequence);
             }
@@ -302,6 +318,9 @@ final class SelectorScanner {
         private long end = Long.MAX_VALUE;
         private int offered;
 
+        /** The number of times that a consumer has examined one of its messages. */
+        private int examined;
+
         ScanBatch(QueueConsumer reader, int level, long from, int maxMessages) {
             super(queue, level, from, maxMessages, pager.scanBytes());
             this.reader = reader;
@@ -320,7 +339,8 @@ final class SelectorScanner {
                 pager.onReadFailed(level, sequences[offered], failure);
             }
             ConsumerCursor cursor = reader.cursor();
-            cursor.batch = Math.clamp(2L * offered, ConsumerCursor.MIN_BATCH, MAX_BATCH);
+            cursor.batch = Math.clamp(Math.min(2L * offered, (long) ConsumerCursor.MIN_BATCH * examined),
+                    ConsumerCursor.MIN_BATCH, MAX_BATCH);
             List<QueueConsumer> all = List.copyOf(waiting);
             for (QueueConsumer consumer : all) {
                 stopWaiting(consumer);
@@ -328,6 +348,11 @@ final class SelectorScanner {
             }
             dispatcher.onScanCompleted();
             dispatcher.returnUnusedCredit(all);
+        }
+
+        @Override
+        protected void onIndexUnreadable() {
+            pager.backOff();
         }
 
         /** The awaited messages may have been paged in during the read. */
@@ -376,8 +401,10 @@ final class SelectorScanner {
             for (int i = 0; i < waiting.size(); i++) {
                 QueueConsumer consumer = waiting.get(i);
                 if (!isAt(consumer, sequence) || isOutranked(consumer, receiver)) {
+                    proceed |= hasSkippedAhead(consumer, sequence);
                     continue;
                 }
+                examined++;
                 if (!expired && mustYield(consumer, probe)) {
                     stopWaiting(consumer);
                     i--;
@@ -385,6 +412,7 @@ final class SelectorScanner {
                 }
                 if (expired || !accepts.test(consumer, probe)) {
                     consumer.cursor().markScanned(level, sequence);
+                    skipToCandidate(consumer, level);
                     proceed = true;
                 } else if (dispatcher.canTake(consumer)) {
                     proceed = true;
@@ -398,12 +426,19 @@ final class SelectorScanner {
             }
             if (receiver != null) {
                 receiver.cursor().markScanned(level, sequence);
+                skipToCandidate(receiver, level);
                 // Round-robin among the waiting consumers.
                 waiting.remove(receiver);
                 waiting.add(receiver);
                 dispatcher.deliverPaged(pager.extract(level, sequence, read), receiver);
             }
             return proceed;
+        }
+
+        /** Whether the index has moved the consumer to a later message of this batch. */
+        private boolean hasSkippedAhead(QueueConsumer consumer, long sequence) {
+            long next = consumer.cursor().next(level);
+            return !consumer.searchKeys.isEmpty() && next > sequence && next <= sequences[count - 1];
         }
 
         private boolean isAt(QueueConsumer consumer, long sequence) {

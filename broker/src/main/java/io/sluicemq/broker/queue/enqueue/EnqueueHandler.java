@@ -53,7 +53,7 @@ public final class EnqueueHandler {
         this.pager = pager;
         this.expiry = expiry;
         this.dispatcher = dispatcher;
-        this.scheduled = new ScheduledDeliveryHandler(queue, this);
+        this.scheduled = new ScheduledDeliveryHandler(queue, pager, this);
         this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();
@@ -76,8 +76,7 @@ public final class EnqueueHandler {
             return rejection;
         }
         add(message, position, share);
-        if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()
-                && !dispatcher.awaitsSelector()) {
+        if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()) {
             queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }
         return null;
@@ -134,8 +133,8 @@ public final class EnqueueHandler {
         queue.rates.countIn();
         ScheduledMessage entry = new ScheduledMessage(
                 queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
-                expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()), message.notBeforeMillis(), null,
-                charge);
+                expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
+                queue.clock().fromWall(message.notBeforeMillis()), null, charge);
         if (message.notBeforeMillis() > queue.loop().currentTimeMillis()) {
             scheduled.add(entry);
             scheduled.startTimer();
@@ -183,7 +182,9 @@ public final class EnqueueHandler {
             return;
         }
         pager.topics().onAppending(message, level);
+        long sequence = queue.ready.nextSequence(level);
         if (pager.tryAppend(level, position, share, message, expiresAt)) {
+            onAppended(message, level, sequence);
             queue.pending.onAdded(message.bodyBytes(), expiresAt);
             if (lastValues != null) {
                 lastValues.onAppended(message, level, position);
@@ -202,6 +203,7 @@ public final class EnqueueHandler {
         entry.waited = waited;
         queue.memory.retain(message);
         queue.pending.append(entry);
+        onAppended(message, level, entry.sequence);
         if (lastValues != null) {
             lastValues.onAppended(message, level, position);
         }
@@ -214,6 +216,12 @@ public final class EnqueueHandler {
             overflow.dropOverflow();
             pager.trim();
         }
+    }
+
+    private void onAppended(Message message, int level, long sequence) {
+        queue.consumers.onAppended(queue, message, level, sequence);
+        // A fan-out would decode the IDs once for each of its queues.
+        queue.search.onAppended(message, level, sequence, !queue.consumers.hasUnfiltered() && !message.isShared());
     }
 
     void onDue(ScheduledMessage entry) {

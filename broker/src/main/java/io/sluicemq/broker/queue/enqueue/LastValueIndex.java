@@ -82,9 +82,9 @@ public final class LastValueIndex {
         return retained != null;
     }
 
-    private void charge(Object key, int entries) {
+    private void charge(Object key, int entries, @Nullable String user) {
         if (retained != null) {
-            retained.onKeysChanged(key, entries);
+            retained.onKeysChanged(key, entries, user);
         } else {
             queue.memory.adjust((long) entries * ENTRY_BYTES);
         }
@@ -150,7 +150,7 @@ public final class LastValueIndex {
         for (Iterator<Map.Entry<Object, Value>> entries = values.entrySet().iterator(); entries.hasNext();) {
             Map.Entry<Object, Value> entry = entries.next();
             if (!isReady(entry.getValue())) {
-                charge(entry.getKey(), -1);
+                charge(entry.getKey(), -1, null);
                 entries.remove();
             }
         }
@@ -170,13 +170,12 @@ public final class LastValueIndex {
         Object key =
                 retains() ? topicOf(message) : DuplicateId.ofHeader(message.format().selectorValue(message, header));
         Value value = new Value(level, sequence, message.publishedMillis(), location);
-        // A message that the queue's selector may still discard must not replace another.
-        if (key == null || !isReady(value) || queue.options().deferredCost(message) > 0) {
+        if (key == null || !isReady(value)) {
             return;
         }
         Value other = values.put(key, value);
         if (other == null) {
-            charge(key, 1);
+            charge(key, 1, message.retainedBy());
         } else if (other.level == level && other.sequence == sequence) {
             other = null;
         } else if (!newest && isReady(other) && !other.isOlderThan(value)) {

@@ -11,6 +11,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
+import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
@@ -24,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  * oldest ready messages of the lowest priority. Scheduled messages count towards rejection but are never dropped.
  * Unsettled messages neither count towards the length limit nor are dropped.
  *
- * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, while its backlog of
+ * <p>A dropping queue exceeds its limit only while its head is being paged in for dead-lettering, while an index block is
+ * being loaded, while its backlog of
  * at-least-once dead letters is full, or while drops are deferred to the next loop iteration. In the last case
  * each new message evicts its own size.
  */
@@ -32,6 +35,8 @@ import org.jspecify.annotations.Nullable;
 public final class OverflowPolicyHandler {
 
     static final int MAX_DROPS_PER_ITERATION = 4096;
+    /** Protocols report the length of a queue as a 32-bit integer. */
+    private static final int MAX_MESSAGES = 2_000_000_000;
 
     private final QueueState queue;
     private final QueueLengthLimit limit;
@@ -39,6 +44,7 @@ public final class OverflowPolicyHandler {
     private final Dispatcher dispatcher;
     private final SlowConsumerDetector slowConsumers;
     private boolean dropScheduled;
+    private boolean loadingIndex;
     /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
     private @Nullable Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
@@ -81,10 +87,14 @@ public final class OverflowPolicyHandler {
     }
 
     private @Nullable BrokerError rejection(int messages, long bodyBytes) {
+        long total = queue.ready.size() + (long) scheduled.size() + messages;
+        if (total > MAX_MESSAGES) {
+            return new BrokerError.LimitReached("messages in a queue", queue.name(), queue.account().virtualHost(),
+                    MAX_MESSAGES);
+        }
         if (!limit.rejects()) {
             return null;
         }
-        long total = queue.ready.size() + scheduled.size() + (long) messages;
         long totalBytes = queue.pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes;
         return limit.isExceededBy(total, totalBytes) ? limit.error(total) : null;
     }
@@ -159,7 +169,10 @@ public final class OverflowPolicyHandler {
             }
             int level = queue.ready.lowest();
             QueueEntry entry = queue.ready.first(level);
-            if (entry == null) {
+            if (entry == null && awaitsIndex(level)) {
+                enough = true;
+                break;
+            } else if (entry == null) {
                 pager.stopLoading(level);
                 stopped = true;
                 pager.remover().dropFirst(level, RemovalReason.RING);
@@ -186,6 +199,9 @@ public final class OverflowPolicyHandler {
         } else if (queue.ready.isPaged(level, sequence)) {
             pager.remover().drop(level, sequence, RemovalReason.RING);
         } else {
+            if (queue.ready.isStored(level, sequence)) {
+                load(queue.ready.paged(level), sequence, () -> evict(level, sequence));
+            }
             return;
         }
         queue.account().recordDropped();
@@ -193,6 +209,39 @@ public final class OverflowPolicyHandler {
         if (queue.ready.size() > 0 && queue.ready.first() == null) {
             dispatcher.onReadCancelled(); // the new head must be paged in
         }
+    }
+
+    /** Returns whether drops may be waiting for an index block. */
+    public boolean isLoadingIndex() {
+        return loadingIndex;
+    }
+
+    /** Loads the index ahead of the drops. Returns whether they have caught up, and continue after the load. */
+    private boolean awaitsIndex(int level) {
+        PagedIndex index = queue.ready.paged(level);
+        if (index.stored() == null) {
+            return false;
+        }
+        boolean headStored = index.isHeadStored();
+        long wanted = index.firstSequence() + (headStored ? 0 : queue.journal.indexBlocks().leafEntries());
+        if (!loadingIndex && index.isStoredFrom(wanted)) {
+            loadingIndex = true;
+            load(index, wanted, () -> {
+                loadingIndex = false;
+                enforceLimits();
+            });
+        }
+        return headStored;
+    }
+
+    private void load(PagedIndex index, long sequence, Runnable retry) {
+        index.load(sequence, loaded -> {
+            if (loaded) {
+                retry.run();
+            } else {
+                queue.loop().schedule(IndexBlockStore.RETRY_NANOS, retry);
+            }
+        });
     }
 
     private void scheduleDrop() {
@@ -231,6 +280,8 @@ public final class OverflowPolicyHandler {
             } else if (pager.isLoading(level) || queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
                 // It is dropped once it has been paged in.
                 pager.load(level);
+                return;
+            } else if (awaitsIndex(level)) {
                 return;
             } else {
                 pager.remover().dropFirst(level, RemovalReason.LENGTH_LIMIT);

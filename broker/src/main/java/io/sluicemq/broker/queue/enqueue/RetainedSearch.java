@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class RetainedSearch implements QueueJournal.MessageReadCallback {
     private static final int MAX_TOPICS = 2048;
+    private static final long TOPIC_COST = 64;
     private static final int MAX_BYTES = 32 << 10;
 
     private record Paged(String topic, long sequence, long position) {}
@@ -37,6 +38,11 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         this.queue = queue;
         this.pager = pager;
         this.callback = callback;
+    }
+
+    /** Estimates the work of one batch, in the units of {@link io.sluicemq.base.WorkScheduler}. */
+    static long cost(int topics, String key) {
+        return Math.min(topics, MAX_TOPICS) * (TOPIC_COST + 2L * key.length());
     }
 
     void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopicIndex.TopicCursor cursor) {
@@ -78,8 +84,10 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
 
     @Override
     public void onMessage(Message message) {
+        // The timestamp may precede or follow a step of the wall clock. The expiry timer is exact in either case.
+        long now = Math.min(queue.loop().currentTimeMillis(), queue.clock().millis());
         boolean expired = message.ttlMillis() != Message.NO_TTL
-                && message.publishedMillis() + message.ttlMillis() <= queue.loop().currentTimeMillis();
+                && message.publishedMillis() + message.ttlMillis() <= now;
         if (!expired && message.bodyBytes() > 0 && (!(message.chunks() instanceof ChunkedBody body) || body.retain())) {
             messages.add(message);
         }

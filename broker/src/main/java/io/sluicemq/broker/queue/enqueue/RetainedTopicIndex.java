@@ -3,12 +3,15 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages.Batch;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
-import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.TopicFilterMap;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
 import io.sluicemq.broker.queue.paging.QueuePager;
@@ -18,6 +21,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -35,11 +39,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class RetainedTopicIndex implements RetainedTopics {
     /** The heap size of a topic or a pin, without the name. */
-    private static final int ENTRY_BYTES = 192;
-
-    private static final String ANY_WILDCARD = "#";
-
-    private record Watch(String queue, String topic) {}
+    private static final int ENTRY_BYTES = 232;
 
     /** @param value null if the topic had no message */
     private record Pin(@Nullable Value value, RefCount cursors) {}
@@ -49,7 +49,12 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final QueueState queue;
     private final QueuePager pager;
     private final LastValueIndex index;
-    private final Map<Watch, Set<TopicCursor>> cursors = new HashMap<>(0);
+    /** By the subscriber's queue. */
+    private final Map<String, TopicFilterMap<Set<TopicCursor>>> cursors = new HashMap<>(0);
+    /** The share to which each topic is charged, which is that of the user who created it. */
+    private final Map<Object, Share> charges = new HashMap<>(0);
+
+    private final Map<String, Share> sharesByUser = new HashMap<>(0);
     private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
 
     /** The bytes that a replacement releases, for each topic that has a message. Producers' loops read it. */
@@ -62,25 +67,36 @@ public final class RetainedTopicIndex implements RetainedTopics {
         this.index = index;
     }
 
-    private Share memory() {
-        return queue.services.topologyMemory();
+    /** @param user null for pins, and for a message whose record does not name its user */
+    private Share memory(@Nullable String user) {
+        return queue.services.topologyMemory().user(user == null ? "" : user).address(queue.name());
     }
 
-    private void charge(Object topic, int entries) {
-        memory().acquire(entries * (ENTRY_BYTES + 2L * topic.toString().length()));
+    private static long bytesOf(Object topic) {
+        return ENTRY_BYTES + 2L * topic.toString().length();
     }
 
-    private @Nullable BrokerError checkMemory(int reserveDivisor) {
-        long limit = memory().limit() - memory().limit() / reserveDivisor; // the rest is left for definitions
-        return memory().used() < limit
-                ? null
-                : new BrokerError.LimitReached("bytes of topology memory", queue.name(), queue.account().virtualHost(),
-                        limit);
+    private void chargePins(String topic, int pins) {
+        memory(null).acquire(pins * bytesOf(topic));
+    }
+
+    private void releaseTopic(Object topic) {
+        Share share = Objects.requireNonNull(charges.remove(topic));
+        share.release(bytesOf(topic));
+        if (share.used() == 0) {
+            sharesByUser.remove(share.holder().nameOf(Holder.Kind.USER));
+        }
+    }
+
+    private @Nullable BrokerError checkMemory(@Nullable String user) {
+        return memory(user).fits(ENTRY_BYTES) ? null : BrokerError.Overloaded.of(memory(user));
     }
 
     @Override
     public @Nullable BrokerError checkCapacity(Message message) {
-        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0 ? null : checkMemory(4);
+        return message.bodyBytes() == 0 || replacedBytes(message.routingKey()) >= 0
+                ? null
+                : checkMemory(message.retainedBy());
     }
 
     @Override
@@ -94,8 +110,14 @@ public final class RetainedTopicIndex implements RetainedTopics {
         return sizes.get().getOrElse(topic, -1);
     }
 
-    void onKeysChanged(Object topic, int entries) {
-        charge(topic, entries);
+    void onKeysChanged(Object topic, int entries, @Nullable String user) {
+        if (entries < 0) {
+            releaseTopic(topic);
+        } else {
+            Share share = sharesByUser.computeIfAbsent(user == null ? "" : user, this::memory);
+            charges.put(topic, share);
+            share.acquire(bytesOf(topic));
+        }
         sizes.publish(sizes.get().remove(topic));
     }
 
@@ -114,35 +136,35 @@ public final class RetainedTopicIndex implements RetainedTopics {
             pinsByTopic.getOrDefault(topic, List.of()).forEach(pin -> index.remove(pin.value));
         }
         List<TopicCursor> affected = queues
-                .flatMap(name -> Stream.of(new Watch(name, topic), new Watch(name, ANY_WILDCARD)))
-                .flatMap(watch -> cursors.getOrDefault(watch, Set.of()).stream())
+                .flatMap(name -> Stream.ofNullable(cursors.get(name)))
+                .<TopicCursor>mapMulti((filters, out) -> filters.forEachMatch(topic, all -> all.forEach(out)))
                 .filter(cursor -> cursor.needs(topic))
                 .distinct()
                 .toList();
         if (affected.isEmpty()) {
             return false;
-        } else if (checkMemory(8) instanceof BrokerError error) {
+        } else if (checkMemory(null) instanceof BrokerError error) {
             affected.forEach(cursor -> cursor.failure = error);
             return false;
         }
         Pin pin = new Pin(replaced, new RefCount(affected.size()));
         affected.forEach(cursor -> cursor.pins.put(topic, pin));
         pinsByTopic.computeIfAbsent(topic, _ -> new ArrayList<>(1)).add(pin);
-        charge(topic, affected.size());
+        chargePins(topic, affected.size());
         return !expires;
     }
 
     void removeIfDeleted(String topic) {
         if (replacedBytes(topic) < 0 && !pinsByTopic.containsKey(topic)
                 && values.remove(topic) instanceof Value empty) {
-            charge(topic, -1);
+            releaseTopic(topic);
             index.remove(empty);
         }
     }
 
     private void unpin(Map<String, Pin> pins) {
         pins.forEach((topic, pin) -> {
-            charge(topic, -1);
+            chargePins(topic, -1);
             if (pin.cursors.release()) {
                 index.remove(pin.value);
                 pinsByTopic.computeIfPresent(topic, (_, all) -> all.remove(pin) && all.isEmpty() ? null : all);
@@ -156,7 +178,10 @@ public final class RetainedTopicIndex implements RetainedTopics {
     public void open(String subscriber, String bindingKey, String from, Consumer<Cursor> callback) {
         index.whenIndexed(() -> {
             TopicCursor cursor = new TopicCursor(subscriber, bindingKey, from);
-            cursors.computeIfAbsent(cursor.watch, _ -> new LinkedHashSet<>(2)).add(cursor);
+            TopicFilterMap<Set<TopicCursor>> filters = cursors.computeIfAbsent(subscriber, _ -> new TopicFilterMap<>());
+            Set<TopicCursor> all = Objects.requireNonNullElseGet(filters.get(bindingKey), () -> new LinkedHashSet<>(2));
+            all.add(cursor);
+            filters.put(bindingKey, all);
             callback.accept(cursor);
         });
     }
@@ -169,7 +194,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
         String from;
 
-        private final Watch watch;
+        private final String subscriber;
         private final TreeMap<String, Pin> pins = new TreeMap<>();
         private Set<String> inBacklog = Set.of();
         private @Nullable BrokerError failure;
@@ -178,7 +203,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
             this.key = key;
             this.prefix = key.replaceFirst("(?s)(^|\\.)[*#](\\..*)?\\z", "");
             this.from = from.isEmpty() ? prefix : from;
-            this.watch = new Watch(subscriber, prefix.equals(key) ? key : ANY_WILDCARD);
+            this.subscriber = subscriber;
         }
 
         @Override
@@ -187,7 +212,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
         }
 
         private boolean needs(String topic) {
-            return topic.compareTo(from) >= 0 && !pins.containsKey(topic) && Subscription.matches(key, topic);
+            return topic.compareTo(from) >= 0 && !pins.containsKey(topic);
         }
 
         /** Returns the snapshot's message of a topic, or null. */
@@ -201,6 +226,15 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
         @Override
         public void read(Callback<Batch> callback) {
+            long cost = prefix.equals(key) ? 0 : RetainedSearch.cost(values.size(), key);
+            if (cost <= MessageFilter.INLINE_COST || queue.services.matching().tryCharge(cost)) {
+                search(callback);
+            } else {
+                queue.services.matching().defer(cost, () -> search(callback));
+            }
+        }
+
+        private void search(Callback<Batch> callback) {
             index.whenIndexed(() -> {
                 if (!Callback.rejectIf(failure, callback)) {
                     new RetainedSearch(queue, pager, batch -> onRead(batch, callback)).start(values, this);
@@ -220,7 +254,12 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
         @Override
         public void close() {
-            cursors.computeIfPresent(watch, (_, all) -> all.remove(this) && all.isEmpty() ? null : all);
+            cursors.computeIfPresent(subscriber, (_, filters) -> {
+                if (filters.get(key) instanceof Set<TopicCursor> all && all.remove(this) && all.isEmpty()) {
+                    filters.remove(key);
+                }
+                return filters.size() == 0 ? null : filters;
+            });
             unpin(pins);
         }
     }

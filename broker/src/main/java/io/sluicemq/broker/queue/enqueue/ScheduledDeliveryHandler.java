@@ -1,7 +1,5 @@
 package io.sluicemq.broker.queue.enqueue;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
@@ -9,17 +7,21 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.paging.PagedEntryMapper;
+import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
-import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -31,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * due time and arrival. A journaled message is reduced to an index entry; a transient one is paged out only if message
  * memory is more than half full when it arrives, or is exhausted later.
  *
- * <p>One timer runs while messages are scheduled, for at most a minute, so that clock changes are noticed.
+ * <p>One timer runs while messages are scheduled, for at most a minute. Due times are on the queue's clock.
  */
 @LoopOwned
 public final class ScheduledDeliveryHandler {
@@ -40,25 +42,58 @@ public final class ScheduledDeliveryHandler {
     private static final int MAX_DUE_PER_ITERATION = 1024;
 
     private final QueueState queue;
+    private final QueuePager pager;
     private final EnqueueHandler enqueueHandler;
-    private @Nullable PriorityQueue<ScheduledMessage> heap;
+    /** Null until a message is scheduled. */
+    private @Nullable ScheduledIndex index;
+    private boolean loading;
+    /** The messages that are to become ready before their time when the current load completes. */
+    private int releasesOwed;
     private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
     private long memoryBytes;
+    /** The part of {@link #memoryBytes} that is due to the index. */
+    private long indexBytes;
+    private int residents;
     private long residentBytes;
     /** The resident messages that the current page-out has yet to write; null if none is in progress. */
     private @Nullable ArrayDeque<ScheduledMessage> pagingOut;
     private Loop.@Nullable Timer timer;
     private long timerMillis = QueueEntry.NEVER;
 
-    ScheduledDeliveryHandler(QueueState queue, EnqueueHandler enqueueHandler) {
+    ScheduledDeliveryHandler(QueueState queue, QueuePager pager, EnqueueHandler enqueueHandler) {
+        this.pager = pager;
         this.queue = queue;
         this.enqueueHandler = enqueueHandler;
     }
 
     public int size() {
-        return heap == null ? 0 : heap.size();
+        return index == null ? 0 : index.size();
+    }
+
+    /** Returns null if no message has been scheduled. Only this class may add or remove entries. */
+    public @Nullable ScheduledIndex index() {
+        return index;
+    }
+
+    private ScheduledIndex openIndex() {
+        if (index == null) {
+            // Recovery leaves the charges of the messages in index blocks with the pager.
+            index = new ScheduledIndex(queue.journal.indexBlocks(), () -> {
+                addMemoryBytes(0);
+                pager.updateMemoryUsage();
+            }, entry -> entry.charge = pager.takeCharge(PagedIndex.position(entry.location)));
+        }
+        return index;
+    }
+
+    private Collection<ScheduledMessage> inMemory() {
+        return index == null ? List.of() : index.inMemory();
+    }
+
+    public long nextArrivalOrder() {
+        return nextArrivalOrder;
     }
 
     public long sizeBytes() {
@@ -70,7 +105,12 @@ public final class ScheduledDeliveryHandler {
         return memoryBytes;
     }
 
-    private void addMemoryBytes(long delta) {
+    /** Counts a change in the size of the resident messages, and any change of the index. */
+    private void addMemoryBytes(long messageBytes) {
+        long before = indexBytes;
+        indexBytes =
+                (long) ScheduledMessage.HEAP_BYTES * (inMemory().size() - residents) + openIndex().referenceBytes();
+        long delta = messageBytes + indexBytes - before;
         memoryBytes += delta;
         queue.memory.adjust(delta);
     }
@@ -96,7 +136,7 @@ public final class ScheduledDeliveryHandler {
         }
         add(new ScheduledMessage(
                 level, location, bytes, message.header().length, message.bodyBytes(), expiresAtMillis,
-                message.notBeforeMillis(), inMemory ? message : null, message.charge()));
+                queue.clock().fromWall(message.notBeforeMillis()), inMemory ? message : null, message.charge()));
         startTimer();
         if (needsPageOut()) {
             queue.journal.requestPageOut();
@@ -109,8 +149,8 @@ public final class ScheduledDeliveryHandler {
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
-        if (pagingOut == null && heap != null && needsPageOut()) {
-            pagingOut = new ArrayDeque<>(heap.stream().filter(entry -> entry.message != null).toList());
+        if (pagingOut == null && needsPageOut()) {
+            pagingOut = new ArrayDeque<>(inMemory().stream().filter(entry -> entry.message != null).toList());
         }
         while (pagingOut != null && !pagingOut.isEmpty()) {
             if (budget.isExhausted()) {
@@ -118,7 +158,10 @@ public final class ScheduledDeliveryHandler {
             }
             writeNext(pagingOut, budget);
         }
-        pagingOut = null;
+        if (pagingOut != null) {
+            pagingOut = null;
+            openIndex().onPagedOut();
+        }
         return true;
     }
 
@@ -138,27 +181,29 @@ public final class ScheduledDeliveryHandler {
             entry.share = queue.journal.lastRecordBytes();
             entry.message = null;
             residentBytes -= message.memoryBytes();
+            residents--;
             budget.spend(entry.share);
             queue.counters().addPagedOut(message.memoryBytes());
-            addMemoryBytes((long) memoryBytes(entry) - before);
+            addMemoryBytes(-before);
             queue.memory.releaseUnretained(message);
         }
     }
 
     /** Adds an entry that is counted in the account; {@link #startTimer} must follow. */
     void add(ScheduledMessage entry) {
-        if (heap == null) {
-            heap = new PriorityQueue<>();
-        }
+
         if (entry.message == null) {
             entry.charge = Charges.onPagedOut(entry.charge, queue.loop());
         }
-        entry.arrivalOrder = nextArrivalOrder++;
-        heap.add(entry);
+        if (entry.arrivalOrder == ScheduledMessage.UNNUMBERED) {
+            entry.arrivalOrder = nextArrivalOrder++;
+        }
+        openIndex().add(entry);
         sizeBytes += entry.sizeBytes();
         bodyBytes += entry.bodyBytes;
         if (entry.message != null) {
             residentBytes += entry.message.memoryBytes();
+            residents++;
             if (pagingOut != null) {
                 pagingOut.add(entry);
             }
@@ -168,20 +213,14 @@ public final class ScheduledDeliveryHandler {
 
     private static int memoryBytes(ScheduledMessage entry) {
         if (entry.message == null) {
-            return ScheduledMessage.HEAP_BYTES;
+            return 0;
         }
         return entry.message.isShared() ? Message.ENTRY_BYTES : entry.message.memoryBytes();
-    }
-
-    /** Returns a copy, in no particular order. */
-    public List<ScheduledMessage> all() {
-        return heap == null ? List.of() : List.copyOf(heap);
     }
 
     /** Removes a message for an admin operation, which settles the entry. It stays in the queue's account. */
     public QueueEntry take(ScheduledMessage scheduled, Message content, PagedEntryMapper mapper) {
         queue.memory.retain(content);
-        requireNonNull(heap).remove(scheduled);
         onRemoved(scheduled);
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         if (scheduled.message == null) {
@@ -207,7 +246,8 @@ public final class ScheduledDeliveryHandler {
     }
 
     private void onRemoved(ScheduledMessage entry) {
-        entry.removed = true;
+        openIndex().remove(entry);
+        residents -= entry.message == null ? 0 : 1;
         sizeBytes -= entry.sizeBytes();
         bodyBytes -= entry.bodyBytes;
         residentBytes -= entry.message == null ? 0 : entry.message.memoryBytes();
@@ -215,19 +255,30 @@ public final class ScheduledDeliveryHandler {
     }
 
     /** Adds recovered messages without counting them in the account; {@link #startTimer} must follow. */
-    public void restore(List<ScheduledMessage> recovered) {
+    public void restore(List<ScheduledMessage> recovered, List<IndexBlock> blocks, long nextOrder) {
+        nextArrivalOrder = nextOrder;
+        if (!blocks.isEmpty()) {
+            openIndex().restore(blocks);
+            sizeBytes += openIndex().totals().sizeBytes();
+            bodyBytes += openIndex().totals().bodyBytes();
+            addMemoryBytes(0);
+        }
         recovered.sort(Comparator.comparingLong(entry -> entry.location));
         recovered.forEach(this::add);
     }
 
     public void startTimer() {
-        ScheduledMessage first = heap == null ? null : heap.peek();
-        if (first == null || first.dueAtMillis() >= timerMillis) {
+        if (index == null) {
+            return;
+        }
+        index.trim();
+        long dueAt = index.firstDueMillis();
+        if (loading || dueAt >= timerMillis) {
             return;
         }
         stopTimer();
-        long now = queue.loop().currentTimeMillis();
-        long wait = Math.clamp(first.dueAtMillis() - now, 0, MAX_TIMER_MILLIS);
+        long now = queue.clock().millis();
+        long wait = Math.clamp(dueAt - now, 0, MAX_TIMER_MILLIS);
         timerMillis = now + wait;
         timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(wait), this::enqueueDue);
     }
@@ -246,7 +297,7 @@ public final class ScheduledDeliveryHandler {
         if (queue.isFrozen()) {
             return;
         }
-        release(MAX_DUE_PER_ITERATION, queue.loop().currentTimeMillis());
+        release(MAX_DUE_PER_ITERATION, queue.clock().millis());
     }
 
     /** Makes messages ready before their time, so that a draining shard can move them to another one. */
@@ -255,11 +306,14 @@ public final class ScheduledDeliveryHandler {
     }
 
     private void release(int max, long untilMillis) {
-        for (int remaining = max; remaining > 0 && heap != null && !heap.isEmpty(); remaining--) {
-            if (heap.peek().dueAtMillis() > untilMillis) {
+        for (int remaining = max; remaining > 0 && size() > 0 && openIndex().firstDueMillis() <= untilMillis;
+                remaining--) {
+            ScheduledMessage entry = openIndex().first();
+            if (entry == null) {
+                releasesOwed = untilMillis == Long.MAX_VALUE ? remaining : releasesOwed;
+                loadFirst();
                 break;
             }
-            ScheduledMessage entry = heap.poll();
             onRemoved(entry);
             enqueueHandler.onDue(entry);
             entry.message = null; // a page-out in progress must skip it
@@ -268,27 +322,53 @@ public final class ScheduledDeliveryHandler {
         startTimer();
     }
 
+    private void loadFirst() {
+        if (!loading) {
+            loading = true;
+            openIndex().loadFrom(ScheduledMessage.BEFORE_ALL, loaded -> {
+                if (loaded) {
+                    resume();
+                } else {
+                    queue.loop().schedule(IndexBlockStore.RETRY_NANOS, this::resume);
+                }
+            });
+        }
+    }
+
+    private void resume() {
+        int early = releasesOwed;
+        releasesOwed = 0;
+        loading = false;
+        if (early > 0 && !queue.isFrozen()) {
+            releaseEarly(early);
+        } else {
+            startTimer();
+        }
+    }
+
     /** Drops all scheduled messages and returns their number. */
     public int discard(boolean queueDeleted) {
-        if (heap == null) {
+        if (index == null) {
             return 0;
         }
-        PriorityQueue<ScheduledMessage> all = heap;
-        heap = null;
+        int count = index.size();
+        Collection<ScheduledMessage> all = index.takeInMemory();
+        queue.journal.discard(index.takeAll(), queueDeleted);
+        residents = 0;
         pagingOut = null;
         stopTimer();
         long accountBytes = sizeBytes;
         sizeBytes = 0;
         bodyBytes = 0;
         residentBytes = 0;
-        queue.account().release(queue.loop(), accountBytes, all.size());
+        queue.account().release(queue.loop(), accountBytes, count);
+        addMemoryBytes(0);
         Iterator<ScheduledMessage> remaining = all.iterator();
         queue.journal.discardInSlices(() -> {
             if (!remaining.hasNext()) {
                 return false;
             }
             ScheduledMessage entry = remaining.next();
-            entry.removed = true;
             addMemoryBytes(-memoryBytes(entry));
             if (entry.charge != null) {
                 entry.charge.onRemoved(queue.loop());
@@ -300,16 +380,13 @@ public final class ScheduledDeliveryHandler {
             }
             return true;
         });
-        return all.size();
+        return count;
     }
 
-    /** Returns the messages that a checkpoint must include. */
+    /** Returns the entries in memory that a checkpoint must include. */
     public List<ScheduledMessage> journaled() {
-        if (heap == null) {
-            return new ArrayList<>(0);
-        }
-        List<ScheduledMessage> journaled = new ArrayList<>(heap.size());
-        for (ScheduledMessage entry : heap) {
+        List<ScheduledMessage> journaled = new ArrayList<>(inMemory().size());
+        for (ScheduledMessage entry : inMemory()) {
             if (entry.isJournaled()) {
                 journaled.add(entry);
             }
@@ -318,21 +395,19 @@ public final class ScheduledDeliveryHandler {
     }
 
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
-        if (heap != null) {
-            for (ScheduledMessage entry : heap) {
-                long position = PagedIndex.position(entry.location);
-                if (position >= Math.max(0, lowest) && position <= highest && candidate.test(position)) {
-                    found.accept(position);
-                }
+        for (ScheduledMessage entry : inMemory()) {
+            long position = PagedIndex.position(entry.location);
+            if (position >= Math.max(0, lowest) && position <= highest && candidate.test(position)) {
+                found.accept(position);
             }
         }
     }
 
     public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
-        if (heap == null) {
-            return;
+        if (index != null) {
+            index.beginMove(lowest, highest, relocation, moved);
         }
-        for (ScheduledMessage entry : heap) {
+        for (ScheduledMessage entry : inMemory()) {
             long position = PagedIndex.position(entry.location);
             if (position >= Math.max(0, lowest) && position <= highest) {
                 long to = relocation.applyAsLong(position);

@@ -1,18 +1,16 @@
 package io.sluicemq.broker.queue.entry;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +52,16 @@ public final class QueueConsumer {
 
     private long delivered;
     private int limitChanges;
+
+    /** The most credit that the client has granted at once. */
+    private long largestGrant;
+    private long deliveredAtSettlement;
+
+    /** How many of its deliveries an open transaction has acknowledged; 0 for a small transaction. */
+    public int uncommitted;
+
+    /** Whether it was told that it has reached the limit of its {@link #allowance}. */
+    public boolean limitReported;
     private long windowBytes = WINDOW_BYTES;
     /** Null unless the journal is replicated. */
     private @Nullable HeldDeliveries held;
@@ -74,12 +82,21 @@ public final class QueueConsumer {
     private boolean stoppedByLimit;
     /** Number of messages marked undeliverable to this consumer. */
     public int refusals;
-    /** Number of message group buckets it owns. */
-    public int groups;
+    /** The number of the queue's latest assignment of a message group to it; 0 if it has had none. */
+    public long latestGroup;
     private @Nullable ConsumerCursor cursor;
     /** For a scanning consumer: whether unscanned messages may exist. */
     public boolean mayMatch = true;
     public boolean inRotation;
+
+    /** Its position in the order of subscription, from 1. */
+    public long number;
+
+    /** Whether only the messages that an index finds for its selector are offered to it. */
+    public boolean idle;
+
+    /** The conditions by which the queue's search index finds candidates for its selector. */
+    public final List<SearchKey> searchKeys;
 
     /** Its own {@code x-consumer-timeout}; 0 if the timeout of the queue applies. */
     public final long timeoutMillis;
@@ -107,6 +124,7 @@ public final class QueueConsumer {
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
         this.spec = spec;
+        this.searchKeys = SearchKey.of(spec.filter());
         this.sink = sink;
         this.constraint = sink.constraint();
         this.clientLoop = clientLoop;
@@ -216,21 +234,10 @@ public final class QueueConsumer {
         return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly();
     }
 
-    /** Returns the {@link MessageFilter#cost} of the selectors. */
-    public long filterCost(QueueEntry entry) {
-        return queueSelectorCost(entry) + (spec.filter() == null ? 0 : spec.filter().cost(entry.message));
-    }
-
-    /** Returns 0 also for a message that passes the queue's selector unevaluated, rather than being lost. */
-    private static long queueSelectorCost(QueueEntry entry) {
-        QueueOptions options = entry.queue.options();
-        long cost = options.deferredCost(entry.message);
-        return cost > MessageFilter.MAX_COST && !options.deadLetters(DeadLetterEvent.Reason.REJECTED) ? 0 : cost;
-    }
-
-    /** Returns the work of {@link #matches}, including the constraint, which has no work limit. */
+    /** Returns the work of {@link #matches}, in units of {@link MessageFilter#cost}. */
     public long matchCost(QueueEntry entry) {
-        return filterCost(entry) + linkRuleCost + (constraint == null ? 0 : constraint.cost(entry.message));
+        return (spec.filter() == null ? 0 : spec.filter().cost(entry.message))
+                + linkRuleCost + (constraint == null ? 0 : constraint.cost(entry.message));
     }
 
     /** Applies the constraint, and reports the first message that it excludes. */
@@ -248,14 +255,11 @@ public final class QueueConsumer {
         return allowed;
     }
 
-    /** Applies every condition on what it receives. A selector over the work limit does not match. */
+    /** Applies every condition on what it receives. */
     public boolean matches(QueueEntry entry) {
         Message message = entry.message;
-        QueueOptions options = entry.queue.options();
         return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
-                && filterCost(entry) <= MessageFilter.MAX_COST
-                && (spec.filter() == null || spec.filter().matches(message))
-                && (queueSelectorCost(entry) == 0 || requireNonNull(options.filter()).matches(message))
+                && (spec.filter() == null || spec.filter().matches(entry.queue.propertiesOf(message)))
                 && !entry.isRefusedBy(this)
                 && canReceive(entry)
                 && (linkRule == null || linkRule.test(entry));
@@ -276,6 +280,7 @@ public final class QueueConsumer {
     /** Sets the total number of deliveries allowed. */
     public void limit(long count) {
         limit = count;
+        largestGrant = Math.max(largestGrant, count - delivered);
         limitChanges++;
         stoppedByLimit = limit <= delivered;
         if (stoppedByLimit && listener != null) {
@@ -304,6 +309,15 @@ public final class QueueConsumer {
                 && credit > 0 && delivered < limit
                 && (allowance == null || !allowance.isExhausted() || unsettled == 0)
                 && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);
+    }
+
+    /**
+     * Returns whether the application has taken its unsettled messages and asks for more, rather than having prefetched
+     * them: it keeps renewing its credit without settling, or its transaction has acknowledged nearly all of them.
+     */
+    public boolean accumulatesUnsettled() {
+        boolean renewsCredit = largestGrant > 0 && (delivered - deliveredAtSettlement) / 2 > largestGrant;
+        return credit > 0 && delivered < limit && (renewsCredit || uncommitted >= unsettled - unsettled / 8);
     }
 
     /** A client that asks for a single message does not prefetch it. */
@@ -367,6 +381,7 @@ public final class QueueConsumer {
 
     public void onSettled(int bytes) {
         unsettled--;
+        deliveredAtSettlement = delivered;
         unsettledBytes -= bytes;
         settledMessages++;
         if (credit != UNLIMITED) {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
@@ -97,8 +98,6 @@ public final class QueueEntry implements Delivery, Runnable {
 
     private @Nullable Completion completion;
     private boolean committed;
-    /** Caches the queue's group header, which paging can remove: 0 if unread, −1 if absent, otherwise its hash. */
-    private short groupHash;
 
     public QueueEntry(QueueEntryOwner queue, Message message, long sequence, long expiresAtMillis) {
         this.queue = queue;
@@ -124,14 +123,14 @@ public final class QueueEntry implements Delivery, Runnable {
     /** Returns the message's group in this queue, or null. */
     public @Nullable String group() {
         String header = queue.options().groupHeader();
-        if (header == null) {
-            return message.group();
+        if (header == null || !message.hasContent()) {
+            return message.group(); // paging stores this queue's group in the placeholder
         }
-        if (groupHash == 0) {
-            Object value = message.hasContent() ? message.format().selectorValue(message, header) : null;
-            groupHash = (short) (value == null ? -1 : 1 + Math.floorMod(value.hashCode(), Short.MAX_VALUE));
-        }
-        return groupHash < 0 ? null : Short.toString(groupHash);
+        return switch (queue.propertiesOf(message).get(header)) {
+            case null -> null;
+            case String name -> Message.groupKey(name);
+            case Object other -> String.valueOf(DuplicateId.ofHeader(other) instanceof DuplicateId id ? id.low() : 0);
+        };
     }
 
     /** Returns whether it is one of its consumer's {@link UnsettledCopies}, and therefore not part of the queue. */
@@ -163,7 +162,7 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     /**
-     * Returns a message's expiry in epoch milliseconds, or {@link #NEVER}. Its own time-to-live starts when it arrives,
+     * Returns a message's expiry on the queue's clock, or {@link #NEVER}. Its own time-to-live starts when it arrives,
      * and that of the queue when it becomes deliverable. A negative time-to-live means none.
      */
     public static long expiresAt(long arrivalMillis, long notBeforeMillis, long ownTtlMillis, long queueTtlMillis) {
@@ -295,7 +294,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public long expiresAtMillis() {
-        return expiresAtMillis;
+        return owner().clock().toWall(expiresAtMillis);
     }
 
     @Override

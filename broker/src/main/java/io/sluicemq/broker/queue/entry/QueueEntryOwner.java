@@ -5,7 +5,9 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Consumer;
@@ -23,11 +25,20 @@ public interface QueueEntryOwner {
 
     Loop loop();
 
+    /** Returns the clock of the expiry and due times of its entries. */
+    SteadyClock clock();
+
     /** Returns the account in which publishers reserve capacity before they enqueue. */
     CapacityAccount account();
 
+    /** Returns the decoded properties of a message, which the queue's selectors share. Call on the queue's loop. */
+    MessageProperties propertiesOf(Message message);
+
     /** Called on the queue's loop when a get or an ended consumer no longer references an unacknowledged message. */
     void onMessageReleased();
+
+    /** Called on the queue's loop with the number of a consumer's deliveries that a large open transaction holds. */
+    void onUncommitted(QueueConsumer consumer, int deliveries);
 
     /** Called on the queue's loop when a consumer of this connection first skips a message that it cannot receive. */
     void onSkipped(ConnectionIdentity client, DeliveryConstraint constraint);

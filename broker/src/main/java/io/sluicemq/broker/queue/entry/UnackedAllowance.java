@@ -1,32 +1,25 @@
 package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.resource.Share;
+import java.util.function.IntConsumer;
 
 /**
  * The memory that one connection's unacknowledged messages from one queue use even after paging. Beyond a fixed
- * minimum, it is reserved in blocks from its virtual host's share. An allowance may grow to twice the remainder of that
- * share, so the largest ones stop first and some memory always remains for the others. Owned by the queue's loop.
+ * minimum, it is reserved in blocks from the connection's share. Owned by the queue's loop.
  */
 @LoopOwned
 public final class UnackedAllowance {
 
-    /** Covers the common prefetch of 1,000 paged-out messages. */
-    private static final long MIN_BYTES = 256 << 10;
+    /** Small, because a client can have any number of allowances. */
+    private static final long MIN_BYTES = 4 << 10;
 
-    private static final long BLOCK_BYTES = 64 << 10;
+    private static final long MAX_BLOCK_BYTES = 64 << 10;
 
-    /** One loop's allowances that wait for memory. */
-    public interface Pool {
-
-        void onReleased();
-
-        /** While an allowance is waiting, the pool calls {@link UnackedAllowance#retry} after each release. */
-        void setWaiting(UnackedAllowance allowance, boolean waiting);
-    }
-
-    private final Pool pool;
+    private final IntConsumer exhaustedCount;
+    private final Runnable retryLater;
     private final Share share;
     private final Runnable onAvailable;
     private long usedBytes;
@@ -36,10 +29,14 @@ public final class UnackedAllowance {
     /** The number of active consumers that refer to it. */
     public int consumers;
 
-    /** @param onAvailable runs whenever the allowance is no longer exhausted */
-    public UnackedAllowance(Pool pool, Share share, Runnable onAvailable) {
+    /**
+     * @param exhaustedCount receives 1 when the allowance becomes exhausted, and -1 when that ends
+     * @param onAvailable runs whenever the allowance is no longer exhausted
+     */
+    public UnackedAllowance(Loop loop, Share share, IntConsumer exhaustedCount, Runnable onAvailable) {
         this.share = share;
-        this.pool = pool;
+        this.exhaustedCount = exhaustedCount;
+        this.retryLater = () -> loop.execute(this::retry);
         this.onAvailable = onAvailable;
     }
 
@@ -61,8 +58,7 @@ public final class UnackedAllowance {
         usedBytes += entryBytes(message);
         if (!exhausted && !ensureCapacity()) {
             exhausted = true;
-            pool.setWaiting(this, true);
-            retry(); // another loop may have released a block before it saw this waiter
+            exhaustedCount.accept(1);
         }
     }
 
@@ -70,28 +66,38 @@ public final class UnackedAllowance {
         messages--;
         usedBytes -= entryBytes(message);
         retry();
-        if (reservedBytes > 0 && usedBytes + 2 * BLOCK_BYTES <= MIN_BYTES + reservedBytes) {
-            reservedBytes -= BLOCK_BYTES;
-            share.release(BLOCK_BYTES);
-            pool.onReleased();
+        long surplus = messages == 0 ? reservedBytes : reservedBytes - usedBytes - blockBytes();
+        if (surplus > 0 && (messages == 0 || surplus >= blockBytes())) {
+            reservedBytes -= surplus;
+            share.release(surplus);
         }
     }
 
     /** Ends the exhaustion if there is capacity now. */
-    public void retry() {
+    private void retry() {
         if (exhausted && ensureCapacity()) {
             exhausted = false;
-            pool.setWaiting(this, false);
+            share.ledger().cancelWait(retryLater);
+            exhaustedCount.accept(-1);
             onAvailable.run();
         }
     }
 
+    /** Blocks grow with the usage, so that a busy consumer rarely takes the ledger's lock. */
+    private long blockBytes() {
+        return Math.clamp(usedBytes / 2, MIN_BYTES, MAX_BLOCK_BYTES);
+    }
+
     private boolean ensureCapacity() {
         while (usedBytes >= MIN_BYTES + reservedBytes) {
-            if (!share.tryAcquire(BLOCK_BYTES, (reservedBytes + BLOCK_BYTES) / 2)) {
+            long block = blockBytes();
+            if (block > share.headroom()) {
+                block = MIN_BYTES;
+            }
+            if (!share.acquireOrWait(block, retryLater)) {
                 return false;
             }
-            reservedBytes += BLOCK_BYTES;
+            reservedBytes += block;
         }
         return true;
     }

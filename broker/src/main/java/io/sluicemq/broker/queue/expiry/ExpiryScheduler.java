@@ -29,6 +29,7 @@ public final class ExpiryScheduler {
     private Loop.@Nullable Timer timer;
     private long timerMillis = QueueEntry.NEVER;
     private boolean suspended;
+    private long latestOrderedMillis;
 
     /** @param indexing whether a last-value queue may have messages that must replace others before they expire */
     public ExpiryScheduler(QueueState queue, PagedMessageRemover paged, BooleanSupplier indexing) {
@@ -47,7 +48,7 @@ public final class ExpiryScheduler {
         }
     }
 
-    /** Returns the expiry of a message arriving now, in epoch milliseconds, or {@link QueueEntry#NEVER}. */
+    /** Returns the expiry of a message arriving now, on the queue's clock, or {@link QueueEntry#NEVER}. */
     public long expiresAt(Message message) {
         return expiresAt(message.ttlMillis(), message.notBeforeMillis());
     }
@@ -56,7 +57,8 @@ public final class ExpiryScheduler {
     public long expiresAt(long ttlMillis, long notBeforeMillis) {
         return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL
                 ? QueueEntry.NEVER
-                : QueueEntry.expiresAt(queue.loop().currentTimeMillis(), notBeforeMillis, ttlMillis, queueTtl);
+                : QueueEntry.expiresAt(queue.clock().millis(), queue.clock().fromWall(notBeforeMillis), ttlMillis,
+                        queueTtl);
     }
 
     /** Returns whether a message may expire earlier than those ahead of it. */
@@ -67,12 +69,19 @@ public final class ExpiryScheduler {
                 || ownTtl != Message.NO_TTL && ownTtl < orderedTtl;
     }
 
+    /** Replayed messages have the times of the wall clock, which may have been set back between two of them. */
+    private void index(QueueEntry entry) {
+        if (isOutOfOrder(entry.message) || entry.expiresAtMillis < latestOrderedMillis) {
+            queue.expiryIndex.add(entry);
+        } else {
+            latestOrderedMillis = entry.expiresAtMillis;
+        }
+    }
+
     /** Tracks a ready entry with an expiry time; expires it immediately if that has passed. */
     public void track(QueueEntry entry) {
-        if (isOutOfOrder(entry.message)) {
-            queue.expiryIndex.add(entry);
-        }
-        long now = queue.loop().currentTimeMillis();
+        index(entry);
+        long now = queue.clock().millis();
         if (entry.expiresAtMillis <= now && !mustSuspend()) {
             queue.dequeue.evict(entry, RemovalReason.EXPIRED);
         } else if (entry.expiresAtMillis < timerMillis) {
@@ -81,12 +90,10 @@ public final class ExpiryScheduler {
     }
 
     public void onPagedIn(QueueEntry entry) {
-        if (isOutOfOrder(entry.message)) {
-            queue.expiryIndex.add(entry);
-        }
+        index(entry);
         if (entry.expiresAtMillis < timerMillis) {
             // The timer may have fired during the read.
-            startTimer(entry.expiresAtMillis, queue.loop().currentTimeMillis());
+            startTimer(entry.expiresAtMillis, queue.clock().millis());
         }
     }
 
@@ -94,11 +101,11 @@ public final class ExpiryScheduler {
     public void trackPaged() {
         if (suspended && !mustSuspend()) {
             suspended = false;
-            startTimer(queue.loop().currentTimeMillis(), queue.loop().currentTimeMillis());
+            startTimer(queue.clock().millis(), queue.clock().millis());
         } else if (!suspended && queue.pending.hasExpiring()) {
             long next = paged.nextExpiry();
             if (next < timerMillis) {
-                startTimer(next, queue.loop().currentTimeMillis());
+                startTimer(next, queue.clock().millis());
             }
         }
     }
@@ -129,7 +136,7 @@ public final class ExpiryScheduler {
         if (queue.isRemoved() || (queue.isFrozen() || indexing.getAsBoolean()) && mustSuspend()) {
             return;
         }
-        long now = queue.loop().currentTimeMillis();
+        long now = queue.clock().millis();
         QueueEntry entry = queue.expiryIndex.first();
         while (entry != null && entry.expiresAtMillis <= now) {
             if (mustSuspend()) {

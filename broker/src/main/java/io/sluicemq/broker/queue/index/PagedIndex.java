@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.function.LongConsumer;
@@ -18,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * {@link #TRANSIENT}, or {@link #IN_MEMORY} for a <em>pinned</em> message, which has no record and stays on the heap.
  * Entries can be found, removed and reinserted by sequence number. Callbacks must not access the index.
  *
+ * <p>The middle of a long index is <em>stored</em> in the journal ({@link StoredReadyIndex}). The sizes, {@link #firstFrom} and
+ * {@link #minExpiresAt} include the stored entries. All other methods see an entry only after it has been {@linkplain #load loaded}.
+ *
  * <p>Owned by the queue's loop. Every chunk starts with a live entry, except that an empty index may keep one chunk of
  * minimum size. Chunks shared with a {@link IndexSnapshot} are copied on write.
  */
@@ -28,6 +32,8 @@ public final class PagedIndex {
 
     /** Flag added to a position (always a multiple of 8): the record is not recovered and never checkpointed. */
     public static final long TRANSIENT = 1;
+
+    private static final int MIN_TRIM_INTERVAL = 8;
 
     private @Nullable PagedIndexChunk first;
     private @Nullable PagedIndexChunk last;
@@ -46,6 +52,16 @@ public final class PagedIndex {
     /** Whether {@link #minExpiresAt} must be recomputed because its source may have been removed. */
     private boolean minExpiresStale;
 
+    /** Null until the index has been long. */
+    private @Nullable StoredReadyIndex stored;
+    private List<Range> holds = List.of();
+    /** The fewest unpinned entries in memory since the last trim, and the growth that causes the next one. */
+    private int lowWaterMark;
+    private int trimInterval = MIN_TRIM_INTERVAL;
+
+    /** The sequence numbers from {@code first} to {@code last}, inclusive. */
+    public record Range(long first, long last) {}
+
     public static boolean isTransient(long location) {
         return location >= 0 && (location & TRANSIENT) != 0;
     }
@@ -60,21 +76,25 @@ public final class PagedIndex {
         return -2 - (sequence << Byte.SIZE | level);
     }
 
+    private IndexBlock.Totals storedTotals() {
+        return stored == null ? IndexBlock.Totals.NONE : stored.totals();
+    }
+
     public int size() {
-        return size;
+        return size + (int) storedTotals().entries();
     }
 
     public boolean isEmpty() {
-        return size == 0;
+        return size == 0 && storedTotals().entries() == 0;
     }
 
     public long bodyBytes() {
-        return bodyBytes;
+        return bodyBytes + storedTotals().bodyBytes();
     }
 
     /** Returns the accounted size of all entries: header, body and {@link Message#OVERHEAD_BYTES} each. */
     public long sizeBytes() {
-        return headerBytes + bodyBytes + (long) Message.OVERHEAD_BYTES * size;
+        return headerBytes + bodyBytes + (long) Message.OVERHEAD_BYTES * size + storedTotals().sizeBytes();
     }
 
     public int pinned() {
@@ -87,8 +107,179 @@ public final class PagedIndex {
 
     /** Returns the heap size of the index itself; a pinned message counts as one reference. */
     public long indexBytes() {
-        return indexBytes;
+        return indexBytes + (stored == null ? 0 : stored.referenceBytes());
     }
+
+    // ---- stored entries
+
+    /** Returns the part of the index that is in the journal; null if there has never been one. */
+    public @Nullable StoredIndex stored() {
+        return stored;
+    }
+
+    /** Like {@link #stored}, but creates it. {@code onChanged} runs after {@link #indexBytes} has changed in the background. */
+    public StoredIndex openStored(IndexBlockStore store, Runnable onChanged) {
+        if (stored == null) {
+            stored = new StoredReadyIndex(this, store, onChanged);
+        }
+        return stored;
+    }
+
+    /** Returns whether the entries in memory have grown by a leaf since the last {@link #trim}. */
+    public boolean needsTrim() {
+        lowWaterMark = Math.min(lowWaterMark, size - pinned);
+        return size - pinned - lowWaterMark >= trimInterval;
+    }
+
+    /** Stores the entries that are not needed in memory, in a later task; see {@link #openStored}. */
+    public void trim(IndexBlockStore store, Runnable onChanged) {
+        onTrimmed(store.leafEntries());
+        if (stored != null || size - pinned >= 2 * trimInterval) {
+            openStored(store, onChanged).scheduleStore();
+        }
+    }
+
+    void onTrimmed(int leafEntries) {
+        lowWaterMark = size - pinned;
+        trimInterval = leafEntries;
+    }
+
+    /** Returns whether an entry that is not in memory may have this sequence number. */
+    public boolean isStored(long sequence) {
+        return stored != null && stored.firstFrom(sequence) == sequence && firstInMemory(sequence) != sequence;
+    }
+
+    /** Returns whether the first entry from a sequence number on may be stored. */
+    public boolean isStoredFrom(long sequence) {
+        return stored != null && stored.firstFrom(sequence) < firstInMemory(sequence);
+    }
+
+    /** Returns whether the first entry may be stored, so that the methods that describe it cannot be used. */
+    public boolean isHeadStored() {
+        return isStoredFrom(Long.MIN_VALUE);
+    }
+
+    /** Loads the first entry from a sequence number on. The listener runs in a later task, while that entry is in memory. */
+    public void load(long from, StoredIndex.ResultListener listener) {
+        StoredReadyIndex blocks = requireNonNull(stored);
+        blocks.load(() -> isStoredFrom(from) ? blocks.blockFrom(from) : null, listener);
+    }
+
+    /** Returns the start of the first block that may have an expired entry, or {@link Long#MAX_VALUE}. */
+    public long firstStoredExpired(long nowMillis) {
+        return expiredBlock(nowMillis) instanceof IndexBlock block ? block.firstSequence() : Long.MAX_VALUE;
+    }
+
+    private @Nullable IndexBlock expiredBlock(long nowMillis) {
+        return stored == null ? null : stored.find(each -> each.earliestMillis() <= nowMillis);
+    }
+
+    /** Loads the first leaf that may have an expired entry. */
+    public void loadExpired(long nowMillis, StoredIndex.ResultListener listener) {
+        boolean[] loadedLeaf = {false};
+        requireNonNull(stored).load(() -> {
+            IndexBlock next = loadedLeaf[0] ? null : expiredBlock(nowMillis);
+            loadedLeaf[0] = next == null || !next.isDirectory();
+            return next;
+        }, listener);
+    }
+
+    /** Keeps the entries of a range from being stored, until {@link #release} is called. */
+    public void hold(Range range) {
+        holds = holds.isEmpty() ? new ArrayList<>(2) : holds;
+        holds.add(range);
+    }
+
+    public void release(Range range) {
+        holds.remove(range);
+        holds = holds.isEmpty() ? List.of() : holds;
+    }
+
+    List<Range> holds() {
+        return holds;
+    }
+
+    private void onModified(long sequence) {
+        if (stored != null) {
+            stored.onModified(sequence);
+        }
+    }
+
+    /** Returns the first entry in memory from a sequence number on that is not pinned; {@link Long#MAX_VALUE} if none. */
+    long firstUnpinned(long sequence) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
+            for (int i = chunk.indexOf(sequence); i < chunk.to() && chunk.pinned() < chunk.live(); i++) {
+                if (chunk.location(i) >= 0) {
+                    return chunk.sequence(i);
+                }
+            }
+        }
+        return Long.MAX_VALUE;
+    }
+
+    /** Returns up to {@code max} entries in memory from the range {@code [from, to]}. The list ends before a pinned one. */
+    List<IndexEntry> collect(long from, long to, int max) {
+        List<IndexEntry> entries = new ArrayList<>();
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
+            for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
+                if (entries.size() == max || chunk.sequence(i) > to || chunk.location(i) == IN_MEMORY) {
+                    return entries;
+                }
+                if (!chunk.isHole(i)) {
+                    entries.add(chunk.entry(i));
+                }
+            }
+        }
+        return entries;
+    }
+
+    /** Inserts entries with ascending sequence numbers, none of which is in the index. */
+    public void insertAll(List<IndexEntry> entries) {
+        if (entries.isEmpty() || firstInMemory(entries.getFirst().sequence()) <= entries.getLast().sequence()) {
+            entries.forEach(
+                    each -> insert(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                            each.expiresAtMillis(), null));
+            return;
+        }
+        PagedIndexChunk previous = splitBefore(entries.getFirst().sequence());
+        PagedIndexChunk chunk = null;
+        for (IndexEntry each : entries) {
+            check(each.location(), each.share(), each.headerBytes(), each.bodyBytes(), null);
+            if (chunk == null || !chunk.canAppend(each.sequence())) {
+                chunk = new PagedIndexChunk(capacityFor(2 * entries.size() - 1), false);
+                linkAfter(previous, chunk);
+                previous = chunk;
+            }
+            long before = chunk.bytes();
+            chunk.append(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                    each.expiresAtMillis(), null);
+            onAdded(chunk, before, each.headerBytes(), each.bodyBytes(), each.expiresAtMillis(), null);
+        }
+        skipTo(entries.getLast().sequence() + 1);
+    }
+
+    /** Ends a chunk before a sequence number that is not in use, and returns it; null if no entry precedes the number. */
+    private @Nullable PagedIndexChunk splitBefore(long sequence) {
+        dropIfEmpty();
+        if (firstInMemory(Long.MIN_VALUE) > sequence) {
+            return null;
+        }
+        PagedIndexChunk chunk = chunkOf(sequence);
+        if (chunk.indexOf(sequence) < chunk.to()) {
+            PagedIndexChunk tail = chunk.splitAt(chunk.indexOf(sequence));
+            if (tail.live() > 0) {
+                linkAfter(chunk, tail);
+            }
+        }
+        return chunk;
+    }
+
+    /** Makes {@link #nextSequence} at least this number. */
+    public void skipTo(long sequence) {
+        nextSequence = Math.max(nextSequence, sequence);
+    }
+
+    // ---- entries in memory
 
     /** Appends an entry with the next sequence number. */
     public void append(
@@ -108,6 +299,7 @@ public final class PagedIndex {
             long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
         check(location, share, headerBytes, bodyBytes, message);
+        onModified(sequence);
         if (last == null || !last.canAppend(sequence)) {
             dropIfEmpty();
             linkAfter(last, new PagedIndexChunk(capacityFor(size), false));
@@ -123,6 +315,7 @@ public final class PagedIndex {
             long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
         check(location, share, headerBytes, bodyBytes, message);
+        onModified(sequence);
         nextSequence = Math.max(nextSequence, sequence + 1);
         if (first == null || !first.canPrepend(sequence)) {
             // Prepends are usually few, so chunks grow only after one has been filled.
@@ -143,11 +336,12 @@ public final class PagedIndex {
             append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
             return;
         }
-        if (sequence < firstSequence()) {
+        if (sequence < firstInMemory(Long.MIN_VALUE)) {
             prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
             return;
         }
         check(location, share, headerBytes, bodyBytes, message);
+        onModified(sequence);
         PagedIndexChunk chunk = chunkOf(sequence);
         int index = chunk.indexOf(sequence);
         long before = chunk.bytes();
@@ -173,18 +367,29 @@ public final class PagedIndex {
         onAdded(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
+    /** Returns the first sequence number, or a lower bound if the {@linkplain #isHeadStored head is stored}. */
     public long firstSequence() {
+        if (storedTotals().entries() > 0) {
+            return firstFrom(Long.MIN_VALUE);
+        }
         PagedIndexChunk chunk = nonEmpty();
         return chunk.sequence(chunk.from());
     }
 
     /** Returns one more than the highest sequence number ever added. */
-    long nextSequence() {
+    public long nextSequence() {
         return nextSequence;
     }
 
-    /** Returns the lowest sequence number at or above {@code sequence}; {@link Long#MAX_VALUE} if none. */
+    /**
+     * Returns the lowest sequence number at or above {@code sequence}; {@link Long#MAX_VALUE} if none. If the result
+     * {@linkplain #isStored is stored}, it is only a lower bound.
+     */
     public long firstFrom(long sequence) {
+        return Math.min(firstInMemory(sequence), stored == null ? Long.MAX_VALUE : stored.firstFrom(sequence));
+    }
+
+    long firstInMemory(long sequence) {
         for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
             for (int i = chunk.indexOf(sequence); i < chunk.to(); i++) {
                 if (!chunk.isHole(i)) {
@@ -196,7 +401,7 @@ public final class PagedIndex {
     }
 
     public boolean contains(long sequence) {
-        return firstFrom(sequence) == sequence;
+        return firstInMemory(sequence) == sequence;
     }
 
     public long location(long sequence) {
@@ -228,6 +433,7 @@ public final class PagedIndex {
         if (index == chunk.to() || chunk.sequence(index) != sequence || chunk.isHole(index)) {
             throw new NoSuchElementException("paged index has no entry with sequence number " + sequence);
         }
+        onModified(sequence);
         chunk.visit(index, out);
         long before = chunk.bytes();
         if (chunk.expiresAt(index) <= minExpiresAt) {
@@ -339,6 +545,7 @@ public final class PagedIndex {
         if (size == 0 || first == null) {
             throw new NoSuchElementException("paged index is empty");
         }
+        assert !isHeadStored() : "the first entry is not in memory";
         return first;
     }
 
@@ -378,6 +585,7 @@ public final class PagedIndex {
 
     public void removeFirst() {
         PagedIndexChunk chunk = nonEmpty();
+        onModified(chunk.sequence(chunk.from()));
         unpin(chunk.message(chunk.from()));
         headerBytes -= chunk.headerBytes(chunk.from());
         bodyBytes -= chunk.bodyBytes(chunk.from());
@@ -394,7 +602,7 @@ public final class PagedIndex {
     }
 
     private void onRemovedFrom(PagedIndexChunk chunk) {
-        if (size == 0 && chunk.reset()) {
+        if (size == 0 && stored == null && chunk.reset()) {
             minExpiresAt = QueueEntry.NEVER;
             minExpiresStale = false;
         } else if (chunk.live() == 0) {
@@ -404,18 +612,20 @@ public final class PagedIndex {
 
     /**
      * Fills the arrays with entries starting at sequence number {@code from}, limited to {@code max} entries and
-     * {@code maxBytes} of {@linkplain #sizeBytes accounted size}, but at least one if any exists. Returns the count.
+     * {@code maxBytes} of {@linkplain #sizeBytes accounted size}, but at least one if any exists. It stops before a stored
+     * entry. Returns the count.
      */
     public int peek(long from, int max, long maxBytes, long[] sequences, long[] locations) {
         int count = 0;
         long bytes = 0;
+        long end = stored == null ? Long.MAX_VALUE : stored.firstFrom(from);
         for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
             for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
                 if (chunk.isHole(i)) {
                     continue;
                 }
                 bytes += chunk.headerBytes(i) + (long) chunk.bodyBytes(i) + Message.OVERHEAD_BYTES;
-                if (count >= max || count > 0 && bytes > maxBytes) {
+                if (count >= max || chunk.sequence(i) > end || count > 0 && bytes > maxBytes) {
                     return count;
                 }
                 sequences[count] = chunk.sequence(i);
@@ -451,16 +661,23 @@ public final class PagedIndex {
                 minExpiresAt = Math.min(minExpiresAt, chunk.minExpiresAt());
             }
         }
-        return minExpiresAt;
+        return stored != null && stored.earliest() instanceof IndexBlock block
+                ? Math.min(minExpiresAt, block.earliestMillis())
+                : minExpiresAt;
     }
 
-    /** Removes up to {@code max} expired entries after the first {@code skipFirst}, and visits them in order. */
+    /**
+     * Removes up to {@code max} expired entries after the first {@code skipFirst}, and visits them in order. It stops at
+     * {@link #firstStoredExpired}, so that messages are dead-lettered in order.
+     */
     public void removeExpired(long nowMillis, int skipFirst, int max, SequencedEntryVisitor out) {
         long due = Math.min(nowMillis, QueueEntry.NEVER - 1);
+        long before = firstStoredExpired(due);
         int skip = skipFirst;
         int remaining = max;
         SequencedEntryVisitor counted = (sequence, location, share, header, body, expires, message) -> {
             unpin(message);
+            onModified(sequence);
             headerBytes -= header;
             bodyBytes -= body;
             out.entry(sequence, location, share, header, body, expires, message);
@@ -472,7 +689,7 @@ public final class PagedIndex {
             if (skip < live && chunk.minExpiresAt() <= due) {
                 long bytesBefore = chunk.bytes();
                 long minBefore = chunk.minExpiresAt();
-                chunk.removeExpired(due, skip, remaining, counted);
+                chunk.removeExpired(due, before, skip, remaining, counted);
                 indexBytes += chunk.bytes() - bytesBefore;
                 int removed = live - chunk.live();
                 remaining -= removed;
@@ -499,6 +716,18 @@ public final class PagedIndex {
         }
     }
 
+    /** Like {@link #forEach}, with sequence numbers. */
+    public void forEachNumbered(SequencedEntryVisitor out) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+            for (int i = chunk.from(); i < chunk.to(); i++) {
+                if (!chunk.isHole(i)) {
+                    out.entry(chunk.sequence(i), chunk.location(i), chunk.share(i), chunk.headerBytes(i),
+                            chunk.bodyBytes(i), chunk.expiresAt(i), chunk.message(i));
+                }
+            }
+        }
+    }
+
     /** Reports the positions in {@code [lowest, highest]} that {@code candidate} accepts. */
     public void findPositions(LongPredicate candidate, long lowest, long highest, LongConsumer found) {
         // Holes and pinned entries have negative positions.
@@ -515,8 +744,15 @@ public final class PagedIndex {
         }
     }
 
-    /** Updates positions in {@code [lowest, highest]}; {@code relocation} returns −1 for an unmoved record. */
+    /**
+     * Updates positions in {@code [lowest, highest]}; {@code relocation} returns −1 for an unmoved record.
+     * {@link StoredIndex#completeMove} must follow.
+     */
     public void move(long lowest, long highest, LongUnaryOperator relocation, RelocationListener out) {
+        if (stored != null) {
+            stored.releaseLoaded(each -> each.overlaps(lowest, highest));
+            stored.beginMove(lowest, highest, relocation, out);
+        }
         for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
             if (chunk.overlaps(lowest, highest)) {
                 chunk.move(Math.max(0, lowest), highest, relocation, out);
@@ -652,6 +888,36 @@ public final class PagedIndex {
             return remain;
         }
 
+        /** Adds the durable ones among the next {@code max} entries, instead of encoding them; returns whether more remain. */
+        public boolean listNext(int max, List<IndexEntry> out) {
+            if (part < parts.length) {
+                ChunkColumns columns = requireNonNull(parts[part]);
+                for (int end = Math.min(columns.to, next + max); next < end; next++) {
+                    long position = columns.positions[next];
+                    if (position >= 0 && !isTransient(position)) {
+                        out.add(new IndexEntry(columns.sequence(next), position, columns.shares[next],
+                                columns.headerBytes(next), columns.bodyBytes[next],
+                                columns.expiresAt == null ? QueueEntry.NEVER : columns.expiresAt[next]));
+                    }
+                }
+                if (next == columns.to) {
+                    nextPart();
+                }
+            } else {
+                for (int end = Math.min(merged.size(), nextMerged + max); nextMerged < end; nextMerged++) {
+                    ResidentEntry each = merged.get(nextMerged);
+                    out.add(new IndexEntry(each.sequence, each.position, each.share, each.headerBytes, each.bodyBytes,
+                            each.expiresAtMillis));
+                }
+            }
+            return part < parts.length || nextMerged < merged.size();
+        }
+
+        private void nextPart() {
+            parts[part++] = null; // possibly the last reference to the columns
+            next = part < parts.length ? requireNonNull(parts[part]).from : 0;
+        }
+
         private boolean addParts() {
             int examined = 0;
             while (part < parts.length) {
@@ -675,10 +941,7 @@ public final class PagedIndex {
                         return true;
                     }
                 }
-                // This may be the last reference to the columns.
-                parts[part] = null;
-                part++;
-                next = part < parts.length ? requireNonNull(parts[part]).from : 0;
+                nextPart();
             }
             return !addBefore(Long.MAX_VALUE);
         }

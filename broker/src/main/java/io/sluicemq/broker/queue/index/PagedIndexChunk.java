@@ -156,6 +156,11 @@ final class PagedIndexChunk {
                 message(index));
     }
 
+    IndexEntry entry(int index) {
+        return new IndexEntry(sequence(index), positions[index], shares[index], headerBytes(index), bodyBytes[index],
+                expiresAt(index));
+    }
+
     long bytes() {
         long bytes = FIXED_BYTES + (long) ENTRY_BYTES * capacity();
         if (headerBytes != null) {
@@ -236,11 +241,12 @@ final class PagedIndexChunk {
 
     /** Moves the second half of the entries to a new chunk. */
     PagedIndexChunk split() {
+        return splitAt((from + to) >>> 1);
+    }
+
+    /** Moves the entries from a slot on, which must not be the first, to a new chunk. That chunk may be empty. */
+    PagedIndexChunk splitAt(int middle) {
         copyIfShared();
-        int middle = (from + to) >>> 1;
-        while (isHole(middle)) {
-            middle++;
-        }
         PagedIndexChunk tail = new PagedIndexChunk(Math.max(MIN_ENTRIES, to - middle), false);
         for (int i = middle; i < to; i++) {
             if (!isHole(i)) {
@@ -368,7 +374,7 @@ final class PagedIndexChunk {
         return true;
     }
 
-    void removeExpired(long nowMillis, int skip, int max, PagedIndex.SequencedEntryVisitor out) {
+    void removeExpired(long nowMillis, long before, int skip, int max, PagedIndex.SequencedEntryVisitor out) {
         long soonest = QueueEntry.NEVER;
         int seen = 0;
         int remaining = max;
@@ -377,7 +383,7 @@ final class PagedIndexChunk {
                 continue;
             }
             seen++;
-            if (expiresAt(i) > nowMillis || seen <= skip || remaining == 0) {
+            if (expiresAt(i) > nowMillis || seen <= skip || sequence(i) >= before || remaining == 0) {
                 soonest = Math.min(soonest, expiresAt(i));
                 continue;
             }

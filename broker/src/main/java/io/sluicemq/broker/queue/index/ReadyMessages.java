@@ -134,6 +134,12 @@ public final class ReadyMessages {
         return indexes[level] != null && !indexes[level].isEmpty();
     }
 
+    /** Returns whether the message may be in an index block, which must be loaded to find out. */
+    public boolean isStored(int level, long sequence) {
+        return hasPaged(level) && paged(level).isStored(sequence);
+    }
+
+    /** Returns whether the message is paged, and its index entry is in memory. */
     public boolean isPaged(int level, long sequence) {
         return hasPaged(level) && paged(level).contains(sequence);
     }
@@ -278,15 +284,10 @@ public final class ReadyMessages {
     public Map<Long, Message> findRecovered(int level, LongPredicate positions) {
         Map<Long, Message> found = new LinkedHashMap<>();
         if (hasPaged(level)) {
-            long[] sequence = {paged(level).firstSequence()};
-            // The messages of prepared XA branches are taken out before those of links.
-            boolean hasGaps = nextSequence(level) - sequence[0] != paged(level).size();
-            paged(level).forEach((position, _, headerBytes, bodyBytes, _, _) -> {
-                sequence[0] = hasGaps ? paged(level).firstFrom(sequence[0]) : sequence[0];
+            paged(level).forEachNumbered((sequence, position, _, headerBytes, bodyBytes, _, _) -> {
                 if (positions.test(position)) {
-                    found.put(sequence[0], Message.placeholder(level + priorityOffset, headerBytes, bodyBytes));
+                    found.put(sequence, Message.placeholder(level + priorityOffset, headerBytes, bodyBytes));
                 }
-                sequence[0]++;
             });
         }
         return found;

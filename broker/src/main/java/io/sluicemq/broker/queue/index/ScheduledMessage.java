@@ -10,9 +10,15 @@ import org.jspecify.annotations.Nullable;
 public final class ScheduledMessage implements Comparable<ScheduledMessage> {
 
     /** Heap size, excluding the message. */
-    public static final int HEAP_BYTES = 74;
+    public static final int HEAP_BYTES = 112;
 
     public static final int ENCODED_BYTES = Short.BYTES + Long.BYTES + 3 * Integer.BYTES + 2 * Long.BYTES;
+
+    /** Millions of years away. A due time is part of the ID of a message, which must not overflow. */
+    private static final long MAX_DUE_MILLIS = 1L << 60;
+    /** The {@link #arrivalOrder} of a message that has not been added to its queue. */
+    public static final long UNNUMBERED = -1;
+    public static final ScheduledMessage BEFORE_ALL = key(Long.MIN_VALUE, 0);
 
     public final int level;
     /** A {@link PagedIndex} location; changed by compaction. */
@@ -26,9 +32,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     public @Nullable Message message;
     /** Its charge to accounts other than the queue's; may be null. */
     public @Nullable MessageCapacityCharge charge;
-    public long arrivalOrder;
-    /** Whether it has become due or was discarded. */
-    public boolean removed;
+    public long arrivalOrder = UNNUMBERED;
 
     public ScheduledMessage(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
@@ -40,7 +44,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         this.headerBytes = headerBytes;
         this.bodyBytes = bodyBytes;
         this.expiresAtMillis = expiresAtMillis;
-        this.notBeforeMillis = notBeforeMillis;
+        this.notBeforeMillis = Math.clamp(notBeforeMillis, 1, MAX_DUE_MILLIS);
         this.message = message;
         this.charge = charge;
     }
@@ -50,7 +54,26 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         Message message = entry.message;
         return new ScheduledMessage(
                 level, entry.position, entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
-                message.notBeforeMillis(), entry.hasRecord() ? null : message, message.charge());
+                entry.owner().clock().fromWall(message.notBeforeMillis()), entry.hasRecord() ? null : message,
+                message.charge());
+    }
+
+    public static ScheduledMessage of(IndexEntry stored) {
+        ScheduledMessage entry =
+                new ScheduledMessage(stored.level(), stored.location(), stored.share(), stored.headerBytes(),
+                        stored.bodyBytes(), stored.expiresAtMillis(), stored.notBeforeMillis(), null, null);
+        entry.arrivalOrder = stored.sequence();
+        return entry;
+    }
+
+    public IndexEntry toIndexEntry() {
+        return new IndexEntry(arrivalOrder, location, share, headerBytes, bodyBytes, expiresAtMillis, level,
+                notBeforeMillis);
+    }
+
+    /** Returns an object that serves only to search a {@link ScheduledIndex}. */
+    public static ScheduledMessage key(long dueAtMillis, long arrivalOrder) {
+        return of(new IndexEntry(arrivalOrder, 0, 0, 0, 0, dueAtMillis, 0, dueAtMillis));
     }
 
     /** Returns the delivery time or the expiry time, whichever is earlier. */

@@ -98,7 +98,7 @@ public final class UnackedMessages {
     public void dropContent(QueueEntry entry) {
         pageableBytes -= entry.message.memoryBytes();
         pagedOutBytes += entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
-        entry.message = entry.message.withoutContent();
+        entry.message = entry.message.withoutContent().group(entry.group());
     }
 
     public void add(QueueEntry entry) {

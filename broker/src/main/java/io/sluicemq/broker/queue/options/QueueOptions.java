@@ -3,8 +3,8 @@ package io.sluicemq.broker.queue.options;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.DeadLetterEvent;
-import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
@@ -87,7 +87,6 @@ public record QueueOptions(
     private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
 
     private static final String DEFAULT_EXCHANGE = "";
-    private static final long MAX_ROUTING_COST = 16 * MessageFilter.INLINE_COST;
 
     public enum OverflowPolicy {
         /** Drops the oldest message of the lowest priority. */
@@ -122,20 +121,12 @@ public record QueueOptions(
     }
 
     /**
-     * Applies the filters during routing, on any loop. A selector that is too expensive is left to the queue.
+     * Applies the filters during routing, on any loop.
      *
      * @param publisher the client ID; null for a dead-lettered message
-     * @param queues the number of queues that the message reaches, which share the work allowed for it
      */
-    public boolean accepts(Message message, @Nullable String publisher, int queues) {
-        return (noLocalIdentity == null || !noLocalIdentity.equals(publisher))
-                && (filter == null || deferredCost(message) * queues > MAX_ROUTING_COST || filter.matches(message));
-    }
-
-    /** Returns the selector's cost if routing may have skipped it for this message, otherwise 0. */
-    public long deferredCost(Message message) {
-        long cost = filter == null ? 0 : filter.cost(message);
-        return cost > MessageFilter.INLINE_COST ? cost : 0;
+    public boolean accepts(MessageProperties properties, @Nullable String publisher) {
+        return (noLocalIdentity == null || !noLocalIdentity.equals(publisher)) && properties.satisfy(filter);
     }
 
     public boolean hasDeliveryLimit() {

@@ -5,55 +5,94 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.pending.QueueState;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Consecutive paged messages of one priority level, and the read of those that are not pinned in memory. */
 @LoopOwned
-public abstract class PagedBatch implements QueueJournal.MessageReadCallback {
+public abstract class PagedBatch {
 
     public final int level;
     protected final long[] sequences;
     protected final long[] locations;
-    protected final int count;
+    /** Not known before the read starts, if an index block must be loaded first. */
+    protected int count;
     /** The journal positions of the messages that must be read. */
-    protected final long[] positions;
+    protected long[] positions = {};
     protected final List<Message> messages = new ArrayList<>();
     private final QueueState source;
+    private final @Nullable PagedIndex index;
+    private final long firstSequence;
+    private final long maxBytes;
 
     /** Selects messages from the sequence number {@code from} on, as {@link PagedIndex#peek} does. */
     protected PagedBatch(QueueState source, int level, long from, int maxMessages, long maxBytes) {
         this.source = source;
         this.level = level;
-        this.sequences = new long[maxMessages];
-        this.locations = new long[maxMessages];
-        PagedIndex index = source.ready.findPaged(level);
-        this.count = index == null ? 0 : index.peek(from, maxMessages, maxBytes, sequences, locations);
-        this.positions = new long[count];
+        this.index = source.ready.findPaged(level);
+        this.firstSequence = from;
+        this.maxBytes = maxBytes;
+        this.sequences = new long[Math.clamp(index == null ? 0 : index.size(), 1, maxMessages)];
+        this.locations = new long[sequences.length];
     }
 
+    /** Reports how many messages were read; {@code failure} is why the next was not, or null. */
+    protected abstract void onComplete(int read, @Nullable IOException failure);
+
+    /** Precedes {@link #onComplete} if the batch is empty because an index block could not be read. */
+    protected abstract void onIndexUnreadable();
+
     public final boolean isEmpty() {
-        return count == 0;
+        return index == null || index.firstFrom(firstSequence) == Long.MAX_VALUE;
     }
 
     /** Starts the read. A batch that needs no read completes in a later task. */
     public final void start() {
+        if (index == null || index != source.ready.findPaged(level)) {
+            source.loop().execute(() -> onComplete(0, null)); // purged
+        } else if (index.isStoredFrom(firstSequence)) {
+            index.load(firstSequence, loaded -> {
+                if (loaded) {
+                    start();
+                } else {
+                    onIndexUnreadable();
+                    onComplete(0, null);
+                }
+            });
+        } else {
+            read(index);
+        }
+    }
+
+    private void read(PagedIndex entries) {
+        count = entries.peek(firstSequence, sequences.length, maxBytes, sequences, locations);
+        positions = new long[count];
         int toRead = 0;
         for (int i = 0; i < count; i++) {
             if (locations[i] != PagedIndex.IN_MEMORY) {
                 positions[toRead++] = PagedIndex.position(locations[i]);
             }
         }
-        if (toRead == 0) {
-            source.loop().execute(() -> onComplete(0, null));
-        } else {
-            long bytes = source.ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
-            source.journal.read(positions, toRead, bytes, this);
-        }
-    }
+        PagedIndex.Range range = new PagedIndex.Range(firstSequence, count == 0 ? firstSequence : sequences[count - 1]);
+        entries.hold(range);
+        QueueJournal.MessageReadCallback callback = new QueueJournal.MessageReadCallback() {
+            @Override
+            public void onMessage(Message message) {
+                messages.add(message);
+            }
 
-    @Override
-    public final void onMessage(Message message) {
-        messages.add(message);
+            @Override
+            public void onComplete(int read, @Nullable IOException failure) {
+                entries.release(range);
+                PagedBatch.this.onComplete(read, failure);
+            }
+        };
+        if (toRead == 0) {
+            source.loop().execute(() -> callback.onComplete(0, null));
+        } else {
+            source.journal.read(positions, toRead, entries.bytesToRead(sequences[0], range.last()), callback);
+        }
     }
 }

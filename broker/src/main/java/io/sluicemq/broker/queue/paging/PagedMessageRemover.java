@@ -4,10 +4,12 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Drops and expires a queue's paged messages without reading them. */
@@ -15,10 +17,30 @@ import org.jspecify.annotations.Nullable;
 public final class PagedMessageRemover {
 
     private static final int EXPIRY_BATCH = 256;
+    /** A pass that loads many blocks for few messages is followed by a pause, so that the next one finds more in each. */
+    private static final int FREE_LOADS_PER_PASS = 64;
+    private static final int REMOVALS_PER_FREE_LOAD = 32;
+    private static final long PAUSE_MILLIS_PER_LOAD = 10;
+    private static final long MAX_PAUSE_MILLIS = 60_000;
 
     private final QueueState queue;
     private final QueuePager pager;
     private final PagedMessageCharges charges;
+    /** Null unless expired messages are being removed from index blocks. */
+    private @Nullable ExpiryPass pass;
+    private long pausedUntilMillis = Long.MIN_VALUE;
+
+    /** Removes what had expired when it began, so that the first blocks cannot keep it from reaching the last. */
+    private static final class ExpiryPass {
+        private final long startMillis;
+        private boolean loading;
+        private long loads;
+        private long removals;
+
+        ExpiryPass(long startMillis) {
+            this.startMillis = startMillis;
+        }
+    }
 
     PagedMessageRemover(QueueState queue, QueuePager pager, PagedMessageCharges charges) {
         this.queue = queue;
@@ -71,7 +93,8 @@ public final class PagedMessageRemover {
 
     /** Returns the earliest expiry in epoch milliseconds; {@link Long#MAX_VALUE} if none or expiry is suspended. */
     public long nextExpiry() {
-        if (queue.dequeue.deadLetterBacklog().size() > 0 || queue.deadLetters.hasBlockedDeadLetters()) {
+        if ((pass != null && pass.loading) || queue.dequeue.deadLetterBacklog().size() > 0
+                || queue.deadLetters.hasBlockedDeadLetters()) {
             return QueueEntry.NEVER;
         }
         long soonest = QueueEntry.NEVER;
@@ -81,15 +104,19 @@ public final class PagedMessageRemover {
                 soonest = Math.min(soonest, index.minExpiresAt());
             }
         }
-        return soonest;
+        return Math.max(soonest, pausedUntilMillis);
     }
 
     /** Dead-letters or drops one batch of expired messages. */
     public void expireDue(long nowMillis, boolean deadLetters) {
-        if (queue.dequeue.deadLetterBacklog().size() > 0 || deadLetters && queue.deadLetters.hasBlockedDeadLetters()) {
+        if ((pass != null && pass.loading) || nowMillis < pausedUntilMillis
+                || queue.dequeue.deadLetterBacklog().size() > 0
+                || deadLetters && queue.deadLetters.hasBlockedDeadLetters()) {
             return; // the timer is set again afterwards
         }
         List<QueueEntry> due = new ArrayList<>();
+        long dueMillis = pass == null ? nowMillis : pass.startMillis;
+        PagedIndex toLoad = null;
         for (int level = 0; level < queue.ready.levels() && due.size() < EXPIRY_BATCH; level++) {
             PagedIndex index = queue.ready.findPaged(level);
             if (index == null || pager.isLoading(level)) {
@@ -97,10 +124,35 @@ public final class PagedMessageRemover {
             }
             int priority = level;
             int max = EXPIRY_BATCH - due.size();
-            index.removeExpired(nowMillis, 0, max,
+            toLoad = index.firstStoredExpired(dueMillis) == Long.MAX_VALUE ? toLoad : index;
+            index.removeExpired(dueMillis, 0, max,
                     (sequence, location, share, headerBytes, bodyBytes, expires, pinned) -> due.add(
                             take(priority, sequence, location, share, headerBytes, bodyBytes, expires, pinned)));
         }
+        if (pass != null) {
+            pass.removals += due.size();
+        }
+        if (due.size() < EXPIRY_BATCH && toLoad != null) {
+            loadExpired(toLoad, dueMillis, nowMillis);
+        } else if (due.size() < EXPIRY_BATCH && pass != null) {
+            long wasted = pass.loads - FREE_LOADS_PER_PASS - pass.removals / REMOVALS_PER_FREE_LOAD;
+            pausedUntilMillis = nowMillis + Math.clamp(wasted * PAUSE_MILLIS_PER_LOAD, 0, MAX_PAUSE_MILLIS);
+            pass = null;
+        }
         remove(due, RemovalReason.EXPIRED);
+    }
+
+    private void loadExpired(PagedIndex index, long dueMillis, long nowMillis) {
+        ExpiryPass current = pass == null ? new ExpiryPass(dueMillis) : pass;
+        pass = current;
+        current.loading = true;
+        current.loads++;
+        index.loadExpired(dueMillis, loaded -> {
+            current.loading = false;
+            if (!loaded) {
+                pausedUntilMillis = nowMillis + TimeUnit.NANOSECONDS.toMillis(IndexBlockStore.RETRY_NANOS);
+            }
+            queue.onReadCompleted();
+        });
     }
 }

@@ -10,6 +10,7 @@ import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.capacity.ResidentUsage;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
@@ -72,6 +73,8 @@ public final class QueuePager {
     private long loaded;
     private int generation;
     private boolean backingOff;
+    /** False until the journal can be written, and for a last-value queue, which removes messages from anywhere. */
+    private boolean storesIndex;
 
     public QueuePager(QueueState queue) {
         this.queue = queue;
@@ -98,6 +101,11 @@ public final class QueuePager {
     /** Returns the charge of a message that is paged out, or null. */
     public @Nullable MessageCapacityCharge chargeAt(long position) {
         return charges.get(position);
+    }
+
+    /** Removes and returns that charge. {@link #updateMemoryUsage} must follow. */
+    public @Nullable MessageCapacityCharge takeCharge(long position) {
+        return charges.take(position);
     }
 
     public void replaceCharge(long position, @Nullable MessageCapacityCharge charge) {
@@ -264,7 +272,16 @@ public final class QueuePager {
         recovered.forEach(charges::put);
     }
 
-    public void restore(int level, PagedIndex index) {
+    /** Lets the index of a long queue leave memory from now on. */
+    public void startStoringIndex() {
+        storesIndex = true;
+        updateMemoryUsage();
+    }
+
+    public void restore(int level, PagedIndex index, List<IndexBlock> blocks) {
+        if (!blocks.isEmpty()) {
+            index.openStored(queue.journal.indexBlocks(), this::updateMemoryUsage).restore(blocks);
+        }
         ready.restorePaged(level, index);
         ready.addPagedCount(index.size());
         updateMemoryUsage();
@@ -367,13 +384,16 @@ public final class QueuePager {
         }
     }
 
-    void updateMemoryUsage() {
+    public void updateMemoryUsage() {
         long bytes = charges.bytes();
         pinned = 0;
         pinnedBytes = 0;
         for (int level = 0; level < ready.levels(); level++) {
             PagedIndex index = ready.findPaged(level);
             if (index != null) {
+                if (storesIndex && index.needsTrim()) {
+                    index.trim(queue.journal.indexBlocks(), this::updateMemoryUsage);
+                }
                 bytes += index.indexBytes();
                 pinned += index.pinned();
                 pinnedBytes += index.pinnedBytes();
@@ -438,7 +458,9 @@ public final class QueuePager {
 
     private long firstBytes(int level) {
         PagedIndex index = ready.paged(level);
-        return sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes());
+        return index.isHeadStored()
+                ? index.sizeBytes() / index.size()
+                : sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes());
     }
 
     /** Pages in the head of a level regardless of demand, unless a read is in flight or backing off. */
@@ -478,6 +500,11 @@ public final class QueuePager {
             super(queue, level, Long.MIN_VALUE, maxMessages, maxBytes);
         }
 
+        @Override
+        protected void onIndexUnreadable() {
+            backOff();
+        }
+
         /** Ignores the failure if the message has since been removed, or moved by compaction. */
         private void onFailed(int failed, IOException failure) {
             int index = 0;
@@ -512,7 +539,7 @@ public final class QueuePager {
                 if (first > sequences[i]) {
                     continue; // taken by a filtering consumer
                 }
-                if (first < sequences[i]) {
+                if (first < sequences[i] || index.isHeadStored()) {
                     break; // an earlier message was requeued
                 }
                 long location = index.firstLocation();
@@ -640,7 +667,8 @@ public final class QueuePager {
         remover.drop(level, sequence, RemovalReason.CORRUPT);
     }
 
-    private void backOff() {
+    /** Suspends reads for a while after a failure. */
+    public void backOff() {
         backingOff = true;
         queue.loop().schedule(RETRY_NANOS, () -> {
             backingOff = false;

@@ -80,6 +80,9 @@ public final class PendingMessages {
         if (expiresAtMillis != QueueEntry.NEVER) {
             expiring--;
         }
+        if (queue.ready.size() == 0) {
+            queue.search.clear();
+        }
         queue.counters().add(Counter.READY_MESSAGES, -1);
         queue.onDemandChanged();
         if (queue.ready.size() == 0 && queue.account().hasWaiters()) {
@@ -89,6 +92,7 @@ public final class PendingMessages {
     }
 
     public void onPurged() {
+        queue.search.clear();
         bodyBytes = 0;
         expiring = 0;
         queue.onDemandChanged();

@@ -4,10 +4,13 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.SteadyClock;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.TopicRing;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -27,6 +30,8 @@ import io.sluicemq.broker.queue.index.ExpiryIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.search.SearchIndex;
+import java.lang.ref.WeakReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +51,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final DeadLetterSink deadLetters;
     public final QueueMemoryAccounting memory;
     public final QueueServices services;
+    public final Holder holder;
 
     public final ReadyMessages ready;
     public final UnackedMessages unacked = new UnackedMessages();
@@ -54,6 +60,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final QueueConsumers consumers;
     public final UndeliverableHereIndex undeliverable;
     public final MessageGroups groups;
+    public final SearchIndex search;
     public final ProducerThrottle throttle;
     public final RateMeter rates;
     public final PendingMessages pending;
@@ -71,6 +78,10 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     private final QueueRole role;
     private final Loop loop;
     private final CapacityAccount account;
+    private SteadyClock clock;
+
+    /** The message that was matched last. The reference is weak, because the message may have left message memory. */
+    private @Nullable WeakReference<MessageProperties> matched;
 
     @SuppressWarnings("this-escape") // the two parts read only fields that are already set
     protected QueueState(
@@ -83,6 +94,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.account = definition.account();
         this.options = new SnapshotRef<>(definition.options());
         this.loop = services.loop();
+        this.clock = new SteadyClock(loop);
         this.memory = services.memory();
         this.services = services;
         this.journal = journal;
@@ -90,9 +102,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.ready = new ReadyMessages(definition.options().maxPriority(), definition.options().priorityOffset());
         this.expiryIndex = new ExpiryIndex(ready);
         this.journaled = new JournaledMessages(ready, unacked);
-        this.consumers = new QueueConsumers(definition.options().singleActiveConsumer());
+        this.consumers = new QueueConsumers(definition.options().singleActiveConsumer(), ready);
         this.undeliverable = new UndeliverableHereIndex(consumers);
-        this.groups = new MessageGroups(consumers, services.topologyMemory());
+        this.holder = definition.holder();
+        this.groups = new MessageGroups(consumers, services.topologyMemory().ledger().share(holder));
+        this.search = new SearchIndex(this, ready, services.searchMemory().ledger().share(holder));
         this.throttle = new ProducerThrottle(loop);
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this);
@@ -120,8 +134,28 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     }
 
     @Override
+    public final SteadyClock clock() {
+        return clock;
+    }
+
+    /** Continues the clock of recovered messages. Call before the queue has entries. */
+    public final void restoreClock(long offsetMillis) {
+        clock = new SteadyClock(loop, offsetMillis);
+    }
+
+    @Override
     public final CapacityAccount account() {
         return account;
+    }
+
+    @Override
+    public final MessageProperties propertiesOf(Message message) {
+        MessageProperties properties = matched == null ? null : matched.get();
+        if (properties == null || properties.message() != message) {
+            properties = new MessageProperties(message);
+            matched = new WeakReference<>(properties);
+        }
+        return properties;
     }
 
     @Override
@@ -151,6 +185,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     public abstract boolean isPaused();
 
+    /** Returns whether ready messages wait for {@code max-dispatch-rate}. */
+    public abstract boolean isDispatchLimited();
+
     /** Returns whether other shards have parts of the queue, in which case only an operator deletes it. */
     public abstract boolean isPartition();
 
@@ -163,7 +200,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether it holds messages for a prepared XA branch. */
     public abstract boolean hasPrepared();
 
-    /** Returns whether a get or the selector of the queue needs the first message. */
+    /** Returns whether a get needs the first message. */
     public abstract boolean needsHead();
 
     /** Removes a consumer; its deliveries stay unsettled. */

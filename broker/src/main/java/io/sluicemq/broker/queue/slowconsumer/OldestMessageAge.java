@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -26,6 +27,11 @@ public final class OldestMessageAge {
     private final Loop loop;
     private final QueueJournal journal;
     private boolean reading;
+    private long wallOriginMillis;
+    private long checkedMillis;
+    /** The latest step of the wall clock, and a time that no timestamp from after that step precedes. */
+    private long stepMillis;
+    private long stepEndMillis;
     /** The level where the next read starts: after the last unreadable head, so that it cannot starve the others. */
     private int nextLevel;
     /** Sequence number of the cached head of each level; empty before the first read. */
@@ -37,6 +43,8 @@ public final class OldestMessageAge {
         this.ready = ready;
         this.loop = loop;
         this.journal = journal;
+        this.wallOriginMillis = SteadyClock.wallOriginMillis(loop);
+        this.checkedMillis = loop.currentTimeMillis();
     }
 
     /** Returns when a message became deliverable, in epoch milliseconds; {@link Long#MAX_VALUE} if unknown. */
@@ -68,7 +76,7 @@ public final class OldestMessageAge {
     private static boolean isHeadPaged(ReadyMessages ready, int level) {
         return ready.first(level) == null
                 && ready.hasPaged(level)
-                && ready.paged(level).firstMessage() == null;
+                && (ready.paged(level).isHeadStored() || ready.paged(level).firstMessage() == null);
     }
 
     private static long firstMillis(ReadyMessages ready, int level) {
@@ -88,6 +96,18 @@ public final class OldestMessageAge {
     }
 
     private void read(int count) {
+        for (int level = 0; level < ready.levels(); level++) {
+            if (isHeadPaged(ready, level) && !isKnown(level) && ready.paged(level).isHeadStored()) {
+                reading = true;
+                ready.paged(level).load(Long.MIN_VALUE, loaded -> {
+                    reading = false;
+                    if (loaded) {
+                        oldestReadyMillis();
+                    }
+                });
+                return;
+            }
+        }
         HeadReadCallback heads = new HeadReadCallback(count);
         for (int i = 0; i < ready.levels(); i++) {
             int level = (nextLevel + i) % ready.levels();
@@ -160,7 +180,17 @@ public final class OldestMessageAge {
         return oldest;
     }
 
+    /** A step of the wall clock does not count, or it would make every consumer with a message look slow. */
     long ageMillis(long sinceMillis) {
-        return sinceMillis == Long.MAX_VALUE ? 0 : Math.max(0, loop.currentTimeMillis() - sinceMillis);
+        long now = loop.currentTimeMillis();
+        long step = SteadyClock.wallOriginMillis(loop) - wallOriginMillis;
+        if (Math.abs(step) >= SteadyClock.MIN_STEP_MILLIS) {
+            wallOriginMillis += step;
+            stepMillis = step;
+            stepEndMillis = checkedMillis + step;
+        }
+        checkedMillis = now;
+        boolean precedesStep = sinceMillis < stepEndMillis || sinceMillis > now;
+        return sinceMillis == Long.MAX_VALUE ? 0 : Math.max(0, now - sinceMillis - (precedesStep ? stepMillis : 0));
     }
 }

@@ -159,6 +159,9 @@ public final class SlowConsumerDetector {
 
     /** Returns whether a consumer has no work, or receives none through no fault of its own. */
     private boolean isIdle(QueueConsumer consumer) {
+        if (queue.isDispatchLimited() && consumer.canTake()) {
+            return true;
+        }
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
                 && (queue.ready.size() == 0 || consumer.canTake()
                         || (consumer.isAtLimit() && !consumer.isClientBufferFull() && !progress(consumer).byBacklog));

@@ -12,7 +12,10 @@ import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The age of the oldest message in a paged priority queue. */
 class OldestMessageAgeTest {
@@ -92,5 +95,20 @@ class OldestMessageAgeTest {
         reads.get(1).complete(300);
         assertThat(ages.oldestReadyMillis()).isEqualTo(300);
         assertThat(reads.get(2).positions).containsExactly(16L);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {-3_600_000, 3_600_000})
+    void shouldNotCountAStepOfTheWallClock(long step) {
+        ManualLoop loop = ManualLoop.single();
+        OldestMessageAge stepped = new OldestMessageAge(ready, loop, reading());
+        long before = loop.currentTimeMillis();
+        loop.advance(TimeUnit.SECONDS.toNanos(2));
+        loop.loops().stepWallClock(step);
+        long after = loop.currentTimeMillis();
+        loop.advance(TimeUnit.SECONDS.toNanos(1));
+
+        assertThat(stepped.ageMillis(before)).isEqualTo(3000);
+        assertThat(stepped.ageMillis(after)).isEqualTo(1000);
     }
 }

@@ -72,7 +72,7 @@ public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         List<String> keys = Arrays.stream(UserLimit.values()).map(UserLimit::key).toList();
         UserLimit limit = UserLimit.fromKey(key).orElseThrow(() -> ApiException.badRequest(
                 "unknown user limit '" + key + "': expected one of " + String.join(", ", keys)));
-        if (limit == UserLimit.MESSAGE_BYTES && max == 0) {
+        if (!limit.mayBeZero() && max == 0) {
             throw ApiException.badRequest(limit.key() + " is 0: expected at least 1");
         }
         return limit;

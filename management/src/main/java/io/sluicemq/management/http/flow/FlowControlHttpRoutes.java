@@ -69,7 +69,9 @@ public record FlowControlHttpRoutes(
                         "Addresses that are full or have blocked producers, waiting connections and any alarm",
                         this::why)
                         .with("subject", "string",
-                                "an address name, or part of a blocked client's ID, user or address"),
+                                "an address name, or part of a blocked client's ID, user or address")
+                        .with("resources", "boolean",
+                                "include the shared resources of which no holder is at its limit"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
                         .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
@@ -143,13 +145,19 @@ public record FlowControlHttpRoutes(
             if (call.part() != null && call.seesWholeBroker()) {
                 server.shardAdmin().ifPresent(admin -> report.set("shard_problems", ApiJson.value(admin.problems())));
             }
-            return ApiResponse.of(report);
+            return withResources(call, report);
         } catch (ClusterUnavailableException e) {
             ObjectNode report = new AddressReport(List.of(), 0, null).toJson();
             report.putArray("links");
             report.putArray("waits");
-            return ApiResponse.of(report.put("cluster", e.getMessage()));
+            return withResources(call, report.put("cluster", e.getMessage()));
         }
+    }
+
+    private ApiResponse withResources(ApiRequest call, ObjectNode report) {
+        report.setAll(
+                ResourceReport.of(server.resources(), call, call.query("subject"), call.flag("resources")).toJson());
+        return ApiResponse.of(report);
     }
 
     private ObjectNode addressReport(ApiRequest call) {

@@ -129,6 +129,7 @@ public final class ApiException extends RuntimeException {
             case BrokerError.AccessRefused e -> forbidden(e.reason());
             case BrokerError.LoginRefused e -> unauthorized(e.reason());
             case BrokerError.IdentityInUse e -> conflict("'" + e.identity() + "' is in use" + in(e.virtualHost()));
+            case BrokerError.Overloaded e -> new ApiException(503, "overloaded", e.reason());
             case BrokerError.LimitReached e ->
                 new ApiException(409, "limit_reached", e.resource() + " of '" + e.name() + "'" + in(e.virtualHost())
                         + ": the limit is " + e.limit());

@@ -62,7 +62,7 @@ public final class ShardRules {
         ONE("GET ((connections|channels)/_|queues/_/_/settings)"),
 
         /** An action that is complete only if every shard has performed it. */
-        EVERY("DELETE connections/username/_|POST links/_/_/release"),
+        EVERY("DELETE (connections/username|sessions)/_|POST links/_/_/release"),
 
         /** The first shard that has the resource answers. */
         FIRST("DELETE connections/_|(GET|DELETE) operations/_/_|POST xa/_/_/[a-z]+|GET queues/_/_/messages/_/body"

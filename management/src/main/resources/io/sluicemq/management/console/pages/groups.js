@@ -6,7 +6,7 @@ import * as f from '../format.js';
 import {argumentsOf, detailList, filters, InputError, link, localPage, pager, panel, table, title} from '../components.js';
 import {actionGroup, create, dialogButton, forAdministrators} from './administration.js';
 
-const LIMITS = ['max-connections', 'max-channels', 'max-queues', 'max-message-size'];
+const LIMITS = ['max-connections', 'max-channels', 'max-queues', 'max-message-size', 'max-publish-rate', 'max-publish-byte-rate'];
 const NAMES = ['configure', 'write', 'read'];
 const KEYS = ['write', 'read'];
 

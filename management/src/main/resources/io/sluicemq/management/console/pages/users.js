@@ -10,7 +10,7 @@ import {loadPermissions, permissionPanel} from './permissions.js';
 
 /** The tags that grant each role, including RabbitMQ's. The highest role comes first. */
 const ROLE_TAGS = {administrator: ['administrator'], operator: ['operator'], monitor: ['monitor', 'monitoring'], management: ['management', 'policymaker']};
-const LIMITS = ['max-connections', 'max-channels', 'max-queues', 'max-message-size'];
+const LIMITS = ['max-connections', 'max-channels', 'max-queues', 'max-message-size', 'max-publish-rate', 'max-publish-byte-rate'];
 
 const roleOfTag = tag => Object.keys(ROLE_TAGS).find(role => ROLE_TAGS[role].includes(tag.toLowerCase()));
 const roleOf = user => Object.keys(ROLE_TAGS).find(role => user.tags.some(tag => roleOfTag(tag) === role)) ?? '';

@@ -7,7 +7,7 @@ import {argumentsOf, detailList, filters, InputError, link, localPage, pager, pa
 import {actionGroup, create, dialogButton, isAdministrator, limitDialog} from './administration.js';
 import {loadPermissions, permissionPanel} from './permissions.js';
 
-const LIMITS = ['max-connections', 'max-queues', 'max-message-size', 'max-size-bytes', 'max-size-messages'];
+const LIMITS = ['max-connections', 'max-queues', 'max-message-size', 'max-publish-rate', 'max-publish-byte-rate', 'max-size-bytes', 'max-size-messages'];
 
 export const vhosts = {
     title: () => 'Virtual hosts',

@@ -106,7 +106,12 @@ const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + 
         + (wait.vhost === '/' ? '' : ' in ' + wait.vhost) + f.onShard(wait) + ', such as ',
     clientLink(wait.connections[0], wait.clients[0]), '. Held by ' + wait.holder + '.');
 
-/** Returns null if there is no full address, no resource alarm and no waiting connection. */
+/** Describes a shared resource of which a holder is at its limit. */
+const explainResource = each => h('div', {key: each.resource + f.onShard(each)},
+    h('p', null, chip('warn', 'at its limit'), f.onShard(each) + ' ' + each.summary),
+    h('ul', null, each.holders.map((holder, index) => h('li', {key: index}, capitalized(holder.description) + '.'))));
+
+/** Returns null if there is no full address, resource alarm, waiting connection or holder at its limit. */
 export function blockedPanel(why, overview) {
     const blocking = why.addresses.filter(each => each.waiting.length > 0);
     const isExplained = ({kind, vhost, address}) => kind === 'queue'
@@ -114,7 +119,8 @@ export function blockedPanel(why, overview) {
     const shown = [...blocking, ...why.addresses.filter(each => each.waiting.length === 0 && !isExplained(each))];
     const alarm = why.resource_alarm || overview?.resource_alarm;
     const waits = (why.waits ?? []).filter(each => each.reason !== 'full_address' || blocking.length === 0);
-    if (shown.length === 0 && !alarm && !why.cluster && waits.length === 0) {
+    const resources = why.resources ?? [];
+    if (shown.length === 0 && !alarm && !why.cluster && waits.length === 0 && resources.length === 0) {
         return null;
     }
     return panel('Blocked producers',
@@ -124,6 +130,7 @@ export function blockedPanel(why, overview) {
         why.resource_alarm?.holders.length > 0 && h('ul', null, why.resource_alarm.holders.map((each, index) =>
             h('li', {key: 'holder ' + index}, 'Held by ' + each.description + '.'))),
         waits.map(explainWait),
+        resources.map(explainResource),
         shown.slice(0, MAX_ITEMS).map(explainBlocking),
         shown.length + why.omitted > MAX_ITEMS && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
             f.plural(shown.length + why.omitted - MAX_ITEMS, 'address', 'addresses') + ' more')));

@@ -180,6 +180,11 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     @Override
+    public void onUnacknowledgedLimit(String reason) {
+        endSession(ExecutionError.RESOURCE_LIMIT_EXCEEDED, reason);
+    }
+
+    @Override
     public void onAckTimeout(String reason) {
         endSession(ExecutionError.PRECONDITION_FAILED, "acknowledgement timed out. " + reason);
     }

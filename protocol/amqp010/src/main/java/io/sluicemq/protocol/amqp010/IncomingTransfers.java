@@ -8,6 +8,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
@@ -175,7 +176,16 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         PublishResult result = publish(message, completion, dtx.current() == null ? outgoing.transaction() : dtx);
         if (result instanceof PublishRefusal refusal) {
             session.fail(transfer.id(), explain(refusal, message));
-        } else if (result.isUnroutable() && !transfer.header().delivery().has("discard-unroutable")) {
+        }
+        if (result instanceof PendingPublishResult pending) {
+            pending.whenKnown(known -> onRouted(transfer, known, completion));
+        } else {
+            onRouted(transfer, result, completion);
+        }
+    }
+
+    private void onRouted(SessionInput.Transfer transfer, PublishResult result, TransferCompletion completion) {
+        if (result.isUnroutable() && isOpen() && !transfer.header().delivery().has("discard-unroutable")) {
             onUnroutable(transfer, completion);
         }
         completion.seal();

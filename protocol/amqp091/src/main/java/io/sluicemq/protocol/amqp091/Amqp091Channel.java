@@ -260,7 +260,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
                 failConnection(ReplyCode.CHANNEL_ERROR, m.id(), "second 'channel.open' seen");
             case ChannelMethod.ChannelFlow m -> consumeHandler.flow(m.active());
             // The broker never waits for these two responses.
-            case ChannelMethod.ChannelFlowOk m -> {}
+            case ChannelMethod.ChannelFlowOk m -> publishHandler.producer().onFlowConfirmed();
             case ChannelMethod.BasicCancelOk m -> {}
             case ChannelMethod.ChannelClose m -> onPeerClose();
             case ChannelMethod.ChannelCloseOk m ->

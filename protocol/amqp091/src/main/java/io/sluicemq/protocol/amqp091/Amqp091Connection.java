@@ -249,6 +249,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             openChannel(number);
         } else if (channel != null) {
             channel.onMethod(method);
+            turns().check();
         } else if (running() && method instanceof ChannelMethod.ChannelCloseOk) {
             log().debug("Ignoring channel.close-ok on closed channel {}", number);
         } else {
@@ -303,6 +304,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
             notOpen(number, MethodId.BASIC_PUBLISH);
         } else {
             channel.onPublish(exchange, routingKey, mandatory, immediate);
+            turns().check();
         }
     }
 
@@ -314,6 +316,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     @Override
     public void onNack(int number, long deliveryTag, boolean multiple, boolean requeue) {
         onSettle(number, MethodId.BASIC_NACK, deliveryTag, multiple, requeue ? Outcome.REQUEUED : Outcome.REJECTED);
+        turns().check();
     }
 
     @Override

@@ -60,6 +60,7 @@ final class Amqp091ErrorMapper {
                     method,
                     e.resource() + " limit (" + e.limit() + ") is reached: '" + e.name() + "' in vhost '"
                             + e.virtualHost() + "'");
+            case BrokerError.Overloaded e -> ProtocolFault.at(method, ReplyCode.RESOURCE_ERROR, e.reason());
             case BrokerError.AddressFull e -> ProtocolFault.at(
                     method,
                     ReplyCode.RESOURCE_ERROR,

@@ -114,6 +114,11 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
     }
 
     @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(BasicProperties header) {
+        return header.headers();
+    }
+
+    @Override
     protected PortableMessage convert(Message message, BasicProperties header, Map<Property, Object> properties) {
         return new Amqp091ToPortableConverter(header, properties).convert(message, priority(header));
     }

@@ -181,7 +181,7 @@ final class ChannelConsumeHandler {
             FrameEncoder.basicConsumeOk(
                     connection.out(), channel.number(), consumer.tag().value());
         }
-        limiter.dispatch();
+        limiter.onSubscribed(consumer);
     }
 
     /** Delivers the queue's messages, then ends the browser with an unsolicited basic.cancel-ok (Qpid extension). */
@@ -267,6 +267,10 @@ final class ChannelConsumeHandler {
     /** Closes the channel with RabbitMQ's reply code and text. No method caused the close. */
     void onAckTimeout(String reason) {
         precondition(0, "delivery acknowledgement on channel " + channel.number() + " timed out. " + reason);
+    }
+
+    void onUnacknowledgedLimit(String reason) {
+        precondition(0, reason);
     }
 
     long sentBytes() {

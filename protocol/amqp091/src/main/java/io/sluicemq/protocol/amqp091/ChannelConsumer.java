@@ -150,6 +150,11 @@ final class ChannelConsumer implements ConsumerTarget {
     }
 
     @Override
+    public void onUnacknowledgedLimit(String reason) {
+        consumeHandler.onUnacknowledgedLimit(reason);
+    }
+
+    @Override
     public void onAckTimeout(String reason) {
         consumeHandler.onAckTimeout(reason);
     }

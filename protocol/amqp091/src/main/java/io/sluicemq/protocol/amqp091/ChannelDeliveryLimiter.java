@@ -37,6 +37,11 @@ final class ChannelDeliveryLimiter {
         }
     }
 
+    /** What decides whether the consumers are paused. */
+    private enum PauseState {
+        OPEN, FULL, STOPPED, CLIENT_BUFFER_FULL
+    }
+
     private final Collection<ChannelConsumer> consumers;
     private final ChannelConsumeHandler handler;
     private final Runnable resume = this::resume;
@@ -50,6 +55,7 @@ final class ChannelDeliveryLimiter {
     private boolean awaitsWritable;
     private int unacked;
     private int granted;
+    private PauseState applied = PauseState.OPEN;
 
     /** @param consumers a live view of the channel's consumers */
     ChannelDeliveryLimiter(Collection<ChannelConsumer> consumers, ChannelConsumeHandler handler) {
@@ -172,21 +178,30 @@ final class ChannelDeliveryLimiter {
         }
     }
 
+    /** A channel may have thousands of consumers, so they are visited only when the state changes. */
     private void pauseConsumers() {
-        boolean full = limit > 0 && unacked + pending.size() >= limit;
-        for (ChannelConsumer consumer : consumers) {
-            consumer.pause(!flowing
-                    ? stopReason(consumer)
-                    : full && !consumer.sharedCredit()
-                            ? ConsumerHandle.PauseReason.FULL
-                            : ConsumerHandle.PauseReason.NONE);
+        PauseState stopped = clientBufferFull ? PauseState.CLIENT_BUFFER_FULL : PauseState.STOPPED;
+        PauseState started = limit > 0 && unacked + pending.size() >= limit ? PauseState.FULL : PauseState.OPEN;
+        PauseState state = flowing ? started : stopped;
+        if (state != applied) {
+            applied = state;
+            consumers.forEach(this::pause);
         }
     }
 
-    private ConsumerHandle.PauseReason stopReason(ChannelConsumer consumer) {
-        return clientBufferFull && !consumer.browses()
-                ? ConsumerHandle.PauseReason.BUFFER_FULL
-                : ConsumerHandle.PauseReason.REQUESTED;
+    void onSubscribed(ChannelConsumer consumer) {
+        dispatch();
+        pause(consumer);
+    }
+
+    private void pause(ChannelConsumer consumer) {
+        consumer.pause(switch (applied) {
+            case OPEN -> ConsumerHandle.PauseReason.NONE;
+            case FULL -> consumer.sharedCredit() ? ConsumerHandle.PauseReason.NONE : ConsumerHandle.PauseReason.FULL;
+            case STOPPED -> ConsumerHandle.PauseReason.REQUESTED;
+            case CLIENT_BUFFER_FULL ->
+                consumer.browses() ? ConsumerHandle.PauseReason.REQUESTED : ConsumerHandle.PauseReason.BUFFER_FULL;
+        });
     }
 
     // ---- credit

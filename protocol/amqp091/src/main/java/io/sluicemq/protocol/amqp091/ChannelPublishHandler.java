@@ -9,7 +9,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionDetails;
@@ -20,6 +20,7 @@ import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.InboundFlowControl;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
@@ -56,7 +57,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         this.producer = new ChannelProducer(channel, connection);
     }
 
-    Producer producer() {
+    ChannelProducer producer() {
         return producer;
     }
 
@@ -108,6 +109,14 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             return;
         }
         metadata = connection.publishMetadata(properties);
+        InboundFlowControl inbound = connection.inbound();
+        inbound.addPartialBytes(metadata.header().length);
+        if (inbound.partialBytes() > inbound.maxPartialBytes()) {
+            releaseMetadata();
+            fail(ReplyCode.RESOURCE_ERROR,
+                    "partially received messages exceed the limit of " + inbound.maxPartialBytes() + " bytes");
+            return;
+        }
         expecting = ExpectedFrame.BODY;
         body.begin((int) bodySize);
         if (bodySize == 0) {
@@ -164,6 +173,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     private void complete(byte[] complete, StoredBody stored) {
         PublishMetadata metadata = requireNonNull(this.metadata);
+        releaseMetadata();
         expecting = ExpectedFrame.METHOD;
         if (metadata.error() != null) {
             fail(ReplyCode.PRECONDITION_FAILED, metadata.error());
@@ -237,6 +247,16 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         PublishCompletion completion =
                 confirms == null || transaction != null ? null : new PublishCompletion(this, confirms.nextSequence());
         PublishResult result = producer.publish(message, completion, transaction);
+        if (result instanceof PendingPublishResult pending) {
+            pending.whenKnown(
+                    known -> onRouted(message, channel.sendsConfirms() ? known : pending, completion, transaction));
+        } else {
+            onRouted(message, result, completion, transaction);
+        }
+    }
+
+    private void onRouted(Message message, PublishResult result, @Nullable PublishCompletion completion,
+            @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         if (completion == null) {
             confirmImmediately(result);
         } else {
@@ -335,8 +355,15 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     void release() {
         producer.release();
         body.release();
-        metadata = null;
+        releaseMetadata();
         expecting = ExpectedFrame.METHOD;
+    }
+
+    private void releaseMetadata() {
+        if (metadata != null) {
+            connection.inbound().addPartialBytes(-metadata.header().length);
+            metadata = null;
+        }
     }
 
     /** Resolves the confirm for one publish. */

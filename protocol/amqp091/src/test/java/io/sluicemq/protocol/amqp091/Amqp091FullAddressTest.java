@@ -35,10 +35,12 @@ class Amqp091FullAddressTest {
         assertThat(client.broker.published).hasSize(3);
         assertThat(client.peer.wire.paused).isFalse();
 
+        // A client that may pool its channels is resumed as soon as it sends elsewhere.
+        boolean pools = kind != Kind.QPID_JMS;
         client.broker.store(8);
-        assertThat(client.notifications()).isEmpty();
+        assertThat(client.notifications()).isEqualTo(pools ? List.of("go on 1") : List.of());
         client.broker.store(1);
-        assertThat(client.notifications()).containsExactly("go on 1");
+        assertThat(client.notifications()).isEqualTo(pools ? List.of() : List.of("go on 1"));
         client.publish(1, 7);
         assertThat(client.notifications()).isEmpty();
     }

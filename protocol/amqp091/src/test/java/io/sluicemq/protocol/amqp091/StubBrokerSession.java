@@ -31,7 +31,10 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.LoopTimeScheduler;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.body.LoopBodyStore;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
@@ -432,7 +435,8 @@ final class StubBrokerSession
 
     @Override
     public ConversionStore conversions() {
-        return ((LoopBodyStore) bodies()).conversions(new SharedBudget(32 << 20).open());
+        return ((LoopBodyStore) bodies()).conversions(
+                new ResourceLedger(Resource.CONVERSION_MEMORY, 32 << 20).share(Holder.virtualHost("/")));
     }
 
     @Override
@@ -774,5 +778,10 @@ final class StubBrokerSession
     @Override
     public long connectionId() {
         return 1;
+    }
+
+    @Override
+    public LoopTimeScheduler.Meter loopTime() {
+        return new LoopTimeScheduler(loop).open(Holder.virtualHost("/"));
     }
 }

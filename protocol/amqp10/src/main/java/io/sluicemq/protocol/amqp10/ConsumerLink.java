@@ -512,11 +512,20 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     @Override
+    public void onUnacknowledgedLimit(String reason) {
+        revokeDeliveries(new Amqp10Error(AmqpError.RESOURCE_LIMIT_EXCEEDED, reason), reason);
+    }
+
+    @Override
     public void onAckTimeout(String reason) {
-        revocation = Amqp10TransactionRegistry.ACK_TIMEOUT;
+        revokeDeliveries(Amqp10TransactionRegistry.ACK_TIMEOUT, "delivery acknowledgement timed out. " + reason);
+    }
+
+    private void revokeDeliveries(Amqp10Error error, String description) {
+        revocation = error;
         connection().transactions().setRollbackOnly(this, revocation);
         if (attached()) {
-            detach(Amqp10Exception.link(revocation.condition(), "delivery acknowledgement timed out. " + reason));
+            detach(Amqp10Exception.link(revocation.condition(), description));
         } else {
             connection().transactions().revoke(this, revocation);
             releaseDetached(LinkEndCause.FAILED);

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
@@ -522,15 +523,15 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (connection().inbound().hasAlarm()) {
             limitInput(message, transaction != null, producer().chargedBytes() - chargedBytes);
         }
-        if (reached.queueCount() > 0
-                || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached.isUnroutable()) {
-            if (transaction != null && received != null) {
-                finish(received, transaction.accepted());
-            } else if (received != null) {
-                received.seal();
-            }
-        } else if (reached.isUnroutable() && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
-            release(received, transaction, to);
+        if (reached instanceof PendingPublishResult pending) {
+            pending.whenKnown(known -> {
+                settleRouted(received, transaction, to, known);
+                replenishCredit();
+            });
+            return;
+        } else if (reached.queueCount() > 0
+                || (reached.isUnroutable() && to.unroutable() != PublishDestination.UnroutableOutcome.NOT_FOUND)) {
+            settleRouted(received, transaction, to, reached);
         } else if (reached instanceof PublishRefusal refusal && refusal.limitReason() instanceof String reason) {
             reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, reason);
         } else if (reached == PublishRefusal.NO_ACCESS) {
@@ -551,6 +552,17 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             reject(received, transaction, AmqpError.NOT_FOUND, describe(to) + " no longer exists");
         }
         replenishCredit();
+    }
+
+    private void settleRouted(@Nullable IncomingDelivery received, @Nullable Transaction transaction,
+            PublishDestination to, PublishResult reached) {
+        if (reached.isUnroutable() && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
+            release(received, transaction, to);
+        } else if (transaction != null && received != null) {
+            finish(received, transaction.accepted());
+        } else if (received != null) {
+            received.seal();
+        }
     }
 
     /** Credit counts messages, so it does not bound the bytes that arrive during an alarm. */

@@ -244,7 +244,7 @@ final class CoreConsumer extends CreditedConsumer {
 
     @Override
     protected void onCancelledByBroker(String reason) {
-        disconnect(reason);
+        disconnect(reason, false);
     }
 
     /** Only a closed connection reaches the application. */
@@ -256,22 +256,32 @@ final class CoreConsumer extends CreditedConsumer {
     @Override
     protected void onTooSlow(DisconnectScope scope) {
         if (scope == DisconnectScope.CONSUMER) {
-            cancel(() -> disconnect(TOO_SLOW));
+            cancel(() -> disconnect(TOO_SLOW, true));
         } else {
             connection.failLater(TOO_SLOW);
         }
     }
 
     /** The client closes the consumer silently, so only a failed commit can report the reason. */
-    private void disconnect(String reason) {
+    private void disconnect(String reason, boolean alwaysAborts) {
         if (session.isOpen()) {
-            if (session.transaction.includesAcks() && (unacked.size() > 0 || reason.equals(TOO_SLOW))) {
+            if (session.transaction.includesAcks() && (unacked.size() > 0 || alwaysAborts)) {
                 session.transaction.abort(reason);
             }
             session.consumers.remove(id, this);
             session.packet(PacketType.DISCONNECT_CONSUMER).int64(id).end();
         }
         requeue(Outcome.REQUEUED, Outcome.REQUEUED);
+    }
+
+    @Override
+    public void onUnacknowledgedLimit(String reason) {
+        // A disconnect packet has no text, so the next commit reports the reason.
+        if (session.transaction.includesAcks()) {
+            cancel(() -> disconnect(reason, true));
+        } else {
+            connection.failLater(reason);
+        }
     }
 
     @Override

@@ -26,7 +26,7 @@ record CoreError(int code, String text) {
             case BrokerError.IdentityInUse _ -> DUPLICATE_METADATA;
             case BrokerError.InvalidArgument e when e.argument().equals(DuplicateId.HEADER) -> DUPLICATE_ID_REJECTED;
             case BrokerError.AddressFull _ -> ADDRESS_FULL;
-            case BrokerError.Unavailable _ -> INTERNAL_ERROR;
+            case BrokerError.Unavailable _,BrokerError.Overloaded _ -> INTERNAL_ERROR;
             default -> ILLEGAL_STATE;
         };
         return new CoreError(code, ClientError.of(error).description());

@@ -60,6 +60,7 @@ final class CoreTransaction implements TransactionalPublisher {
             return;
         }
         acks.add(delivery);
+        work().expectSettlement(delivery);
         if (includesSends()) {
             work().markActive();
         }

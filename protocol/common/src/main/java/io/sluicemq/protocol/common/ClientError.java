@@ -41,6 +41,7 @@ public record ClientError(Category category, String description) {
             case BrokerError.LoginRefused e -> new ClientError(Category.UNAUTHORIZED_ACCESS, e.reason());
             case BrokerError.IdentityInUse e -> new ClientError(
                     Category.RESOURCE_LOCKED, "client ID '" + e.identity() + "' is already connected");
+            case BrokerError.Overloaded e -> new ClientError(Category.RESOURCE_LIMIT_EXCEEDED, e.reason());
             case BrokerError.LimitReached e -> new ClientError(
                     Category.RESOURCE_LIMIT_EXCEEDED,
                     "limit of " + e.limit() + " " + e.resource() + " reached for '" + e.name() + "'");

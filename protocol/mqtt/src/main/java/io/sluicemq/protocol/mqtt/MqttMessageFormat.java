@@ -139,6 +139,11 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
     }
 
     @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(View header) {
+        return header.headers();
+    }
+
+    @Override
     protected PortableMessage convert(Message message, View header, Map<Property, Object> properties) {
         Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
         if (header.properties().number(PacketProperties.PAYLOAD_FORMAT, 0) == 1) {

@@ -8,6 +8,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ResumableSession;
@@ -118,6 +119,22 @@ final class MqttProducer extends ParkingProducer {
         PublishResult result = ack.type == Packet.PUBACK && !retain
                 ? publish(message, ack, null)
                 : publish(message, null, same -> state.publishOnce(same, id, ack, this));
+        if (result instanceof PendingPublishResult pending) {
+            ack.addPending();
+            pending.whenKnown(known -> {
+                if (open) {
+                    onRouted(message, ack, known, parked);
+                }
+                ack.succeed(loop());
+            });
+        } else {
+            onRouted(message, ack, result, parked);
+        }
+    }
+
+    /** @param parked the number of parked publishes before this one */
+    private void onRouted(Message message, Ack ack, PublishResult result, int parked) {
+        boolean retain = message.scope() == AddressScope.RETAINED;
         if (result instanceof PublishRefusal refusal) {
             ack.setError(explain(refusal, message));
         } else if (result.queueCount() == (retain ? 1 : 0) && ack.type == Packet.PUBACK) {

@@ -13,6 +13,7 @@ import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
@@ -20,6 +21,7 @@ import io.sluicemq.protocol.common.consumer.CreditedConsumer;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -42,11 +44,14 @@ final class MqttSubscriptions {
     private static final int RETAINED_IF_NEW = 0x10;
     private static final int NO_RETAINED = 0x20;
 
-    /** Each delivery is matched against all of them, on an event loop that other connections share. */
+    /** Bounds the work for one delivery, which all of them may match. */
     private static final int MAX_WILDCARD_FILTERS = 1024;
 
+    /** Up to this number, matching costs less than measuring it. */
+    private static final int MAX_UNMEASURED_FILTERS = 8;
     private static final int SUBSCRIPTION_BYTES = 128;
     private static final byte[] NO_IDS = {};
+    private static final Comparator<Subscription> BY_IDENTIFIER = Comparator.comparingLong(Subscription::options);
 
     /** For a message whose subscription has ended since it was queued, or that was sent to the queue itself. */
     private static final DeliveryTracker.Match UNSUBSCRIBED = new DeliveryTracker.Match(1, false, NO_IDS);
@@ -60,7 +65,7 @@ final class MqttSubscriptions {
     private final int quota;
     private final int window;
     private final Map<String, Subscription> exact = new HashMap<>(0);
-    private final Map<String, Subscription> wildcards = new LinkedHashMap<>(0);
+    private final TopicFilterMap<Subscription> wildcards = new TopicFilterMap<>();
     /** By queue. */
     private final Map<String, MqttConsumer> consumers = new LinkedHashMap<>(0);
 
@@ -88,8 +93,12 @@ final class MqttSubscriptions {
         return consumers.size();
     }
 
-    private Map<String, Subscription> mapOf(String key) {
-        return TopicNames.hasWildcard(key) ? wildcards : exact;
+    private @Nullable Subscription find(String key) {
+        return TopicNames.hasWildcard(key) ? wildcards.get(key) : exact.get(key);
+    }
+
+    private static long bytesOf(String key) {
+        return SUBSCRIPTION_BYTES + (TopicNames.hasWildcard(key) ? 2L * key.length() : 0);
     }
 
     /** Runs asynchronous steps one after another, without recursion. Later packets wait meanwhile. */
@@ -121,7 +130,7 @@ final class MqttSubscriptions {
             // It may have messages although it has no subscriptions.
             steps.add(next -> consume(new Subscription("", "", 0), Callback.always(next)));
         }
-        retained.restore(steps, key -> mapOf(key).get(key));
+        retained.restore(steps, this::find);
         runAll(steps.iterator(), done);
     }
 
@@ -168,7 +177,7 @@ final class MqttSubscriptions {
     private void subscribe(Subscription requested, IntConsumer respond) {
         boolean shared = !requested.group().isEmpty();
         if (!shared && wildcards.size() >= MAX_WILDCARD_FILTERS && TopicNames.hasWildcard(requested.key())
-                && !wildcards.containsKey(requested.key())) {
+                && find(requested.key()) == null) {
             connection.log().log(LogEvent.SESSION_ERROR,
                     "Refused a subscription above the limit of {} filters with wildcards", MAX_WILDCARD_FILTERS);
             respond.accept(ReasonCode.QUOTA_EXCEEDED);
@@ -178,7 +187,7 @@ final class MqttSubscriptions {
         Subscription granted = shared && (requested.options() & QOS) == 2
                 ? new Subscription(requested.group(), requested.key(), requested.options() - 1)
                 : requested;
-        long skip = NO_RETAINED | (mapOf(granted.key()).containsKey(granted.key()) ? RETAINED_IF_NEW : 0);
+        long skip = NO_RETAINED | (find(granted.key()) != null ? RETAINED_IF_NEW : 0);
         Runnable accept = () -> respond.accept((int) granted.options() & QOS);
         if (shared || (granted.options() & skip) != 0) {
             add(granted, Callback.then(accept, error -> respond.accept(ReasonCode.of(error))));
@@ -198,9 +207,11 @@ final class MqttSubscriptions {
 
     private void add(Subscription subscription, Callback<@Nullable Void> callback) {
         state.subscribe(subscription, Callback.then(() -> {
+            String key = subscription.key();
             if (subscription.group().isEmpty()
-                    && mapOf(subscription.key()).put(subscription.key(), subscription) == null) {
-                connection.session().connectionMemory().adjust(SUBSCRIPTION_BYTES);
+                    && (TopicNames.hasWildcard(key) ? wildcards.put(key, subscription) : exact.put(key, subscription))
+                            == null) {
+                connection.session().connectionMemory().adjust(bytesOf(key));
             }
             consume(subscription, callback);
         }, callback::onFailure));
@@ -231,8 +242,8 @@ final class MqttSubscriptions {
 
     private void unsubscribe(Subscription filter, IntConsumer respond) {
         if (filter.group().isEmpty()) {
-            boolean existed = mapOf(filter.key()).remove(filter.key()) != null;
-            connection.session().connectionMemory().adjust(existed ? -SUBSCRIPTION_BYTES : 0);
+            boolean existed = exact.remove(filter.key()) != null || wildcards.remove(filter.key()) != null;
+            connection.session().connectionMemory().adjust(existed ? -bytesOf(filter.key()) : 0);
             retained.remove(filter.key());
             state.unsubscribe(filter, () -> respond.accept(existed ? ReasonCode.SUCCESS : ReasonCode.NO_SUBSCRIPTION));
         } else if (consumers.remove(state.queueOf(filter)) instanceof MqttConsumer consumer) {
@@ -281,45 +292,52 @@ final class MqttSubscriptions {
     }
 
     static DeliveryTracker.Match retainedMatch(Subscription subscription) {
-        return new DeliveryTracker.Match((int) subscription.options() & QOS, true, withId(NO_IDS, subscription));
+        return new DeliveryTracker.Match((int) subscription.options() & QOS, true, toBytes(withId(null, subscription)));
     }
 
-    private static byte[] withId(byte[] ids, Subscription subscription) {
+    private static @Nullable ByteBuf withId(@Nullable ByteBuf ids, Subscription subscription) {
         int id = (int) (subscription.options() >> Byte.SIZE);
         return id == 0
                 ? ids
-                : ByteBufUtil.getBytes(DataTypeCodec.writeVarint(
-                        Unpooled.buffer().writeBytes(ids).writeByte(PacketProperties.SUBSCRIPTION_ID), id));
+                : DataTypeCodec.writeVarint(
+                        (ids == null ? Unpooled.buffer() : ids).writeByte(PacketProperties.SUBSCRIPTION_ID), id);
     }
 
-    /** Adds a subscription that matches the topic to the result so far, unless it excludes the message. */
-    private DeliveryTracker.@Nullable Match merge(
-            DeliveryTracker.@Nullable Match match, Subscription subscription, String topic, byte[] header) {
-        long options = subscription.options();
-        if (TopicNames.isHidden(topic, subscription.key())
-                || ((options & NO_LOCAL) != 0 && MqttMessageFormat.sender(header) == sender)) {
-            return match;
+    private static byte[] toBytes(@Nullable ByteBuf ids) {
+        return ids == null ? NO_IDS : ByteBufUtil.getBytes(ids);
+    }
+
+    /** Combines the subscriptions that match the topic. Returns null if all of them exclude the message. */
+    private DeliveryTracker.@Nullable Match merge(List<Subscription> matching, String topic, byte[] header) {
+        int qos = -1;
+        boolean retain = false;
+        ByteBuf ids = null;
+        for (Subscription each : matching) {
+            long options = each.options();
+            if (!TopicNames.isHidden(topic, each.key())
+                    && ((options & NO_LOCAL) == 0 || MqttMessageFormat.sender(header) != sender)) {
+                qos = Math.max(qos, (int) options & QOS);
+                retain |= (options & RETAIN_AS_PUBLISHED) != 0 && MqttMessageFormat.retain(header);
+                ids = withId(ids, each);
+            }
         }
-        boolean retain = (options & RETAIN_AS_PUBLISHED) != 0 && MqttMessageFormat.retain(header);
-        return match == null
-                ? new DeliveryTracker.Match((int) options & QOS, retain, withId(NO_IDS, subscription))
-                : new DeliveryTracker.Match(Math.max(match.qos(), (int) options & QOS), retain || match.retain(),
-                        withId(match.ids(), subscription));
+        return qos < 0 ? null : new DeliveryTracker.Match(qos, retain, toBytes(ids));
     }
 
     /** Returns null if the options of its subscriptions exclude a message of the session's queue. */
     private DeliveryTracker.@Nullable Match match(Delivery delivery, byte[] header) {
         String topic = delivery.arrivalAddress();
-        Subscription named = exact.get(topic);
-        boolean subscribed = named != null;
-        DeliveryTracker.Match match = named == null ? null : merge(null, named, topic, header);
-        for (Subscription each : wildcards.values()) {
-            if (Subscription.matches(each.key(), topic)) {
-                subscribed = true;
-                match = merge(match, each, topic, header);
-            }
+        List<Subscription> matching = new ArrayList<>(1);
+        if (exact.get(topic) instanceof Subscription named) {
+            matching.add(named);
         }
-        return subscribed ? match : UNSUBSCRIBED;
+        if (wildcards.size() > MAX_UNMEASURED_FILTERS) {
+            connection.turns().runForDelivery(() -> wildcards.forEachMatch(topic, matching::add));
+        } else {
+            wildcards.forEachMatch(topic, matching::add);
+        }
+        matching.sort(BY_IDENTIFIER);
+        return matching.isEmpty() ? UNSUBSCRIBED : merge(matching, topic, header);
     }
 
     void cancel() {
@@ -367,7 +385,7 @@ final class MqttSubscriptions {
             ForeignMessageCache.Converted<byte[]> content = MqttMessageFormat.toMqtt(message);
             DeliveryTracker.Match match = this == own
                     ? match(delivery, content.header())
-                    : merge(null, subscription, delivery.arrivalAddress(), content.header());
+                    : merge(List.of(subscription), delivery.arrivalAddress(), content.header());
             if (match == null) {
                 connection.settleLater(delivery, Outcome.FILTERED);
                 return SKIPPED;

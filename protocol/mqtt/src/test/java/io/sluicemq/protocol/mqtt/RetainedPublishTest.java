@@ -100,7 +100,7 @@ class RetainedPublishTest extends MqttFixture {
         MqttWireClient subscriber = connect("s");
         publisher.publish("known", RETAIN, "1");
         subscriber.subscribe("#");
-        broker.engine().topologyMemory().limit(broker.engine().topologyMemory().used());
+        broker.engine().topologyMemory().capacity(broker.engine().topologyMemory().used());
 
         assertThat(publisher.publish("new", QOS_1 | RETAIN, "2")).containsExactly("PUBACK 97");
         publisher.publish("new", RETAIN, "2");

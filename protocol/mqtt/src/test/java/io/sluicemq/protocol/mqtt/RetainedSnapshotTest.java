@@ -91,7 +91,7 @@ class RetainedSnapshotTest extends MqttFixture {
     void shouldDisconnectASubscriberWhoseSnapshotExceedsTopologyMemory() {
         MqttWireClient subscriber = subscribeAndChange(false);
         MqttWireClient publisher = connect("q");
-        broker.engine().topologyMemory().limit(broker.engine().topologyMemory().used());
+        broker.engine().topologyMemory().capacity(broker.engine().topologyMemory().used());
 
         assertThat(publisher.publish("t/899", QOS_1 | RETAIN, "new")).containsExactly("PUBACK 00");
 

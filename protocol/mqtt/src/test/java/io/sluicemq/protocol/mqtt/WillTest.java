@@ -65,7 +65,7 @@ class WillTest extends MqttFixture {
     void shouldDropABlockedWillThatExceedsConnectionMemory() {
         MqttWireClient slow = fill("block");
         MqttWireClient device = connectWithWill(broker, "device", "block", 0);
-        broker.engine().connectionMemory().limit(1);
+        broker.engine().connectionMemory().capacity(1);
 
         device.connection.drop();
 

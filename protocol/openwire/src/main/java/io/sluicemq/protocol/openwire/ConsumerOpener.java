@@ -138,7 +138,7 @@ final class ConsumerOpener {
                 new JmsSourceResolver.Source(queue, false, selector, false),
                 true,
                 Callback.of(_ -> done.run(), error -> {
-                    if (error instanceof BrokerError.LimitReached) {
+                    if (error instanceof BrokerError.LimitReached || error instanceof BrokerError.Overloaded) {
                         connection.notifyListener(OpenWireError.of(error));
                     }
                     done.run();

@@ -13,6 +13,7 @@ import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.base.Bound;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.DestinationSyntax;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -219,10 +220,12 @@ final class ConsumerSource extends CreditedConsumer {
         boolean known = groups.remove(group);
         if (ends) {
             memory.adjust(known ? -GROUP_BYTES : 0);
-        } else if (known
-                || (groups.size() < MAX_GROUPS && memory.reserve(GROUP_BYTES) == null)
-                || (!groups.isEmpty() && groups.remove(groups.getFirst()))) {
+        } else if (known || (groups.size() < MAX_GROUPS && memory.reserve(GROUP_BYTES) == null)) {
             groups.add(group);
+        } else {
+            groups.add(group);
+            groups.removeFirst();
+            Bound.OPENWIRE_GROUPS.reached("a consumer of queue '" + source.queue() + "'", 1);
         }
         return !known;
     }
@@ -267,6 +270,11 @@ final class ConsumerSource extends CreditedConsumer {
     @Override
     protected void onTooSlow(DisconnectScope scope) {
         consumer.disconnect(OpenWireError.limit(TOO_SLOW));
+    }
+
+    @Override
+    public void onUnacknowledgedLimit(String reason) {
+        consumer.disconnect(OpenWireError.general(reason));
     }
 
     @Override

@@ -110,6 +110,15 @@ final class OpenWireDestinations {
                 .orElse(null);
     }
 
+    /** Pauses reading before a large body for which an alarm leaves no space. */
+    void beforeBody(JmsDestination destination, boolean persistent, int bodyBytes) {
+        for (JmsDestination part : DestinationSyntax.parts(destination)) {
+            connection.parkedPublishes().beforeBody(
+                    connection.session().addresses().route(resolver.toDestination(toBroker(part))).current(),
+                    persistent, bodyBytes);
+        }
+    }
+
     /** Authorizes, and if necessary creates, each part of a producer's destination. */
     void resolve(JmsDestination destination, CommandSteps steps, Consumer<Route> found) {
         for (JmsDestination part : parts(destination, steps)) {

@@ -197,7 +197,7 @@ final class OpenWireHandshake {
 
     /** The application may try another client ID on the same connection. */
     private void refuse(CommandEnvelope request, BrokerError error) {
-        if (error instanceof BrokerError.Unavailable && login.isAuthenticated()
+        if (error instanceof BrokerError.Unavailable
                 && request.command() instanceof OpenConnection connect && connect.faultTolerant()) {
             connection.close(); // the client then tries again, while an error would reach the application
             return;

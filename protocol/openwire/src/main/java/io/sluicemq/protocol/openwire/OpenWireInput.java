@@ -119,6 +119,10 @@ final class OpenWireInput implements BodyAssembler.Listener {
         missingBytes = contentBytes;
         if (refusal == null && denied == null) {
             body.begin(contentBytes);
+            if (contentBytes > BodyStore.THRESHOLD_BYTES) {
+                connection.dispatcher().destinations()
+                        .beforeBody(located.destination(), located.isPersistent(), contentBytes);
+            }
         }
     }
 

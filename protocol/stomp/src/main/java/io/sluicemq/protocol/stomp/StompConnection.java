@@ -137,8 +137,10 @@ final class StompConnection extends ProtocolConnection {
     }
 
     /** Refuses a SEND frame for its destination before its large body takes space in the journal. */
-    void onLargeBody(StompFrame head) {
-        channel().submit(head.receipt(), 0, request -> channel().producer.resolve(head, request, _ -> {}));
+    void onLargeBody(StompFrame head, long bodyBytes) {
+        channel().submit(head.receipt(), 0, request -> channel().producer.resolve(head, request, routes -> routes
+                .forEach(
+                        route -> parkedPublishes().beforeBody(route.current(), head.isTrue("persistent"), bodyBytes))));
     }
 
     private StompSession channel() {

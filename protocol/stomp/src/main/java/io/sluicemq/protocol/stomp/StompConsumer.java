@@ -280,6 +280,11 @@ final class StompConsumer extends CreditedConsumer {
     }
 
     @Override
+    public void onUnacknowledgedLimit(String reason) {
+        connection.fail(null, reason);
+    }
+
+    @Override
     public void onAckTimeout(String reason) {
         connection.fail(null, "acknowledgement timed out. " + reason);
     }

@@ -9,7 +9,10 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +30,10 @@ final class StompInput implements BodyAssembler.Listener {
 
     /** The estimated heap of a parsed header in addition to its text. */
     private static final int HEADER_OVERHEAD_BYTES = 128;
+
+    /** Until the login, only these headers are retained, because a parsed header is far larger than its text. */
+    private static final Set<String> HANDSHAKE_HEADERS = Set.of(
+            "accept-version", "heart-beat", "host", "login", "passcode", "client-id", "receipt", "content-length");
 
     private final StompConnection connection;
     private final BodyAssembler body;
@@ -94,7 +101,12 @@ final class StompInput implements BodyAssembler.Listener {
             throw new StompException("a frame has more than " + MAX_HEADERS + " headers, or a zero byte in one");
         }
         int firstLine = head.indexOf('\n') + 1;
-        frame = new StompFrame(head.substring(0, firstLine).trim(), connection.version().parseHeaders(head, firstLine));
+        Map<String, String> headers = connection.version().parseHeaders(head, firstLine);
+        if (connection.phase() == ProtocolConnection.Phase.HANDSHAKE) {
+            headers.keySet().retainAll(HANDSHAKE_HEADERS);
+            headers = new HashMap<>(headers); // a copy has no oversized table
+        }
+        frame = new StompFrame(head.substring(0, firstLine).trim(), headers);
         frame.checkLength("receipt", StompFrame.MAX_ID_CHARACTERS);
         if (frame.number(0, "content-length") < 0) {
             throw new StompException("the header 'content-length' must not be negative");
@@ -133,7 +145,8 @@ final class StompInput implements BodyAssembler.Listener {
         }
         if (receivedBytes > BodyStore.THRESHOLD_BYTES && receivedBytes - part <= BodyStore.THRESHOLD_BYTES
                 && hasContent()) {
-            connection.onLargeBody(Objects.requireNonNull(frame));
+            connection.onLargeBody(Objects.requireNonNull(frame),
+                    declaredBytes < 0 ? BodyStore.MAX_BYTES : declaredBytes);
         }
         body.append(in, in.readerIndex(), part);
         if (!in.skipBytes(part).isReadable() || connection.isClosing()) {

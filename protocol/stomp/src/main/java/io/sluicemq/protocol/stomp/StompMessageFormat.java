@@ -25,6 +25,7 @@ import io.sluicemq.protocol.common.jms.JmsRules;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -148,6 +149,11 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     @Override
     protected @Nullable Object applicationHeader(StompHeader header, String name) {
         return header.headers().get(name);
+    }
+
+    @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(StompHeader header) {
+        return new HashMap<>(header.headers());
     }
 
     @Override

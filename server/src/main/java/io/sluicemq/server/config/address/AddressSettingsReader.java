@@ -15,6 +15,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
 
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigProblem;
@@ -281,12 +282,14 @@ public final class AddressSettingsReader {
             Optional<Long> messages = settings.find(VhostConfigKeys.HOST_MAX_SIZE_MESSAGES);
             boolean counts = settings.has(VhostConfigKeys.HOST_MAX_CONNECTIONS)
                     || settings.has(VhostConfigKeys.HOST_MAX_QUEUES)
-                    || settings.has(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE);
+                    || settings.has(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE)
+                    || settings.has(VhostConfigKeys.HOST_MAX_PUBLISH_RATE)
+                    || settings.has(VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE);
             if (bytes.isEmpty() && messages.isEmpty()) {
                 if (!counts) {
                     problems.add(ConfigProblem.of(settings.location(), path,
-                            path + " has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues or"
-                                    + " max-message-size"));
+                            path + " has no limit: expected max-size-bytes, max-size-messages, max-connections, max-queues,"
+                                    + " max-message-size, max-publish-rate or max-publish-byte-rate"));
                 }
                 continue;
             }
@@ -296,14 +299,17 @@ public final class AddressSettingsReader {
         return limits;
     }
 
-    /** Returns the connection, queue and message size limits of the listed virtual hosts. */
+    /** Returns the connection, queue, message size and rate limits of the listed virtual hosts. */
     public static Map<String, VirtualHostQuotas> hostLimits(List<ConfigValues> list) {
         Map<String, VirtualHostQuotas> limits = new LinkedHashMap<>();
         for (ConfigValues settings : list) {
             settings.find(VhostConfigKeys.HOST_NAME).ifPresent(name -> limits.put(name, new VirtualHostQuotas(
                     settings.find(VhostConfigKeys.HOST_MAX_CONNECTIONS).orElse(Quota.UNLIMITED),
                     settings.find(VhostConfigKeys.HOST_MAX_QUEUES).orElse(Quota.UNLIMITED),
-                    settings.find(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE).orElse(Quota.UNLIMITED))));
+                    settings.find(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE).orElse(Quota.UNLIMITED),
+                    new RateLimiter.Rate(
+                            settings.find(VhostConfigKeys.HOST_MAX_PUBLISH_RATE).orElse(Quota.UNLIMITED),
+                            settings.find(VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE).orElse(Quota.UNLIMITED)))));
         }
         return limits;
     }

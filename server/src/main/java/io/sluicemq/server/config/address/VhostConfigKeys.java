@@ -49,12 +49,27 @@ public final class VhostConfigKeys {
             .atLeast(1L)
             .example("1MiB");
 
+    public static final Option<Long> HOST_MAX_PUBLISH_RATE = Option.of(
+            "max-publish-rate",
+            OptionType.LONG,
+            "Maximum messages per second that all producers of the virtual host publish together.")
+            .atLeast(1L)
+            .example("1000");
+
+    public static final Option<Long> HOST_MAX_PUBLISH_BYTE_RATE = Option.of(
+            "max-publish-byte-rate",
+            OptionType.SIZE,
+            "Maximum bytes of headers and bodies per second that all producers of the virtual host publish together.")
+            .atLeast(1L)
+            .example("10MiB");
+
     public static final ConfigSectionList VIRTUAL_HOST_LIMITS = new ConfigSectionList(
             "virtual-host-limits",
             "Limits by virtual host. Reloadable, but a host's first total size or message limit requires a restart.",
             HOST_NAME,
             new ConfigSection("HOST", "One virtual host.", HOST_NAME, HOST_MAX_SIZE_BYTES, HOST_MAX_SIZE_MESSAGES,
-                    HOST_MAX_CONNECTIONS, HOST_MAX_QUEUES, HOST_MAX_MESSAGE_SIZE));
+                    HOST_MAX_CONNECTIONS, HOST_MAX_QUEUES, HOST_MAX_MESSAGE_SIZE,
+                    HOST_MAX_PUBLISH_RATE, HOST_MAX_PUBLISH_BYTE_RATE));
 
     private VhostConfigKeys() {}
 

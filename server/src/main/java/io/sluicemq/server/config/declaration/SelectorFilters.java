@@ -13,7 +13,7 @@ public final class SelectorFilters {
     /** Returns null if every message matches; throws {@link IllegalArgumentException} if the selector is invalid. */
     public static @Nullable MessageFilter parse(String text) {
         try {
-            return SelectorCompiler.parse(text);
+            return SelectorCompiler.checkComplexity(SelectorCompiler.parse(text));
         } catch (InvalidSelectorException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }

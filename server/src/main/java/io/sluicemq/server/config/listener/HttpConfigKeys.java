@@ -23,7 +23,8 @@ public final class HttpConfigKeys {
     public static final Option<Integer> HTTP_MAX_CONNECTIONS = Option.of(
             "max-connections",
             OptionType.INT,
-            "Maximum open connections. Further connections wait to be accepted.")
+            "Maximum open connections, limited to an eighth of the available file descriptors. Further connections"
+                    + " wait, and replace idle ones.")
             .between(1, 65536)
             .defaultsTo(256);
 

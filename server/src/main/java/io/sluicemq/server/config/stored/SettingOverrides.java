@@ -3,6 +3,7 @@ package io.sluicemq.server.config.stored;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.Quota;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -43,7 +44,9 @@ public final class SettingOverrides {
             VhostConfigKeys.HOST_MAX_SIZE_MESSAGES,
             VhostConfigKeys.HOST_MAX_CONNECTIONS,
             VhostConfigKeys.HOST_MAX_QUEUES,
-            VhostConfigKeys.HOST_MAX_MESSAGE_SIZE);
+            VhostConfigKeys.HOST_MAX_MESSAGE_SIZE,
+            VhostConfigKeys.HOST_MAX_PUBLISH_RATE,
+            VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE);
 
     private SettingOverrides() {}
 
@@ -112,6 +115,8 @@ public final class SettingOverrides {
         limits.put(VhostConfigKeys.HOST_MAX_CONNECTIONS.key(), quotas.maxConnections());
         limits.put(VhostConfigKeys.HOST_MAX_QUEUES.key(), quotas.maxQueues());
         limits.put(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE.key(), quotas.maxMessageBytes());
+        limits.put(VhostConfigKeys.HOST_MAX_PUBLISH_RATE.key(), quotas.publishRate().messagesPerSecond());
+        limits.put(VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE.key(), quotas.publishRate().bytesPerSecond());
         limits.values().removeAll(List.of(AddressLimits.NONE, Quota.UNLIMITED));
         return limits;
     }
@@ -139,7 +144,10 @@ public final class SettingOverrides {
             quotas.put(name, new VirtualHostQuotas(
                     limits.getOrDefault(VhostConfigKeys.HOST_MAX_CONNECTIONS.key(), Quota.UNLIMITED),
                     limits.getOrDefault(VhostConfigKeys.HOST_MAX_QUEUES.key(), Quota.UNLIMITED),
-                    limits.getOrDefault(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE.key(), Quota.UNLIMITED)));
+                    limits.getOrDefault(VhostConfigKeys.HOST_MAX_MESSAGE_SIZE.key(), Quota.UNLIMITED),
+                    new RateLimiter.Rate(
+                            limits.getOrDefault(VhostConfigKeys.HOST_MAX_PUBLISH_RATE.key(), Quota.UNLIMITED),
+                            limits.getOrDefault(VhostConfigKeys.HOST_MAX_PUBLISH_BYTE_RATE.key(), Quota.UNLIMITED))));
             long bytes = limits.getOrDefault(VhostConfigKeys.HOST_MAX_SIZE_BYTES.key(), AddressLimits.NONE);
             long messages = limits.getOrDefault(VhostConfigKeys.HOST_MAX_SIZE_MESSAGES.key(), AddressLimits.NONE);
             if (bytes != AddressLimits.NONE || messages != AddressLimits.NONE) {

@@ -164,11 +164,27 @@ public final class UserConfigKeys {
             .atLeast(1L)
             .defaultsTo(Quota.UNLIMITED);
 
+    public static final Option<Long> USER_MAX_PUBLISH_RATE = Option.of(
+            "max-publish-rate",
+            OptionType.LONG.orNone(Quota.UNLIMITED),
+            "Maximum messages per second that the user publishes, over all connections.")
+            .atLeast(1L)
+            .defaultsTo(Quota.UNLIMITED);
+
+    public static final Option<Long> USER_MAX_PUBLISH_BYTE_RATE = Option.of(
+            "max-publish-byte-rate",
+            OptionType.SIZE.orNone(Quota.UNLIMITED),
+            "Maximum bytes of headers and bodies per second that the user publishes, over all connections.")
+            .atLeast(1L)
+            .defaultsTo(Quota.UNLIMITED);
+
     public static final Map<UserLimit, Option<Long>> USER_LIMITS = Collections.unmodifiableMap(new EnumMap<>(Map.of(
             UserLimit.CONNECTIONS, USER_MAX_CONNECTIONS,
             UserLimit.CHANNELS, USER_MAX_CHANNELS,
             UserLimit.QUEUES, USER_MAX_QUEUES,
-            UserLimit.MESSAGE_BYTES, USER_MAX_MESSAGE_SIZE)));
+            UserLimit.MESSAGE_BYTES, USER_MAX_MESSAGE_SIZE,
+            UserLimit.PUBLISH_RATE, USER_MAX_PUBLISH_RATE,
+            UserLimit.PUBLISH_BYTE_RATE, USER_MAX_PUBLISH_BYTE_RATE)));
 
     public static final ConfigSectionList USERS = new ConfigSectionList(
             "users",
@@ -179,14 +195,16 @@ public final class UserConfigKeys {
                     USER_NO_PASSWORD,
                     USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
-                    USER_MAX_MESSAGE_SIZE));
+                    USER_MAX_MESSAGE_SIZE,
+                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE));
 
     public static final ConfigSectionList GROUPS = new ConfigSectionList(
             "groups",
             "[Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.",
             USER_NAME,
             new ConfigSection("GROUP", "One group.", USER_NAME, USER_LINK, USER_ROLE, USER_PERMISSIONS,
-                    USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE));
+                    USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
+                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE));
 
     public static final Option<Path> USERS_FILE = Option.of(
             "users-file",
@@ -229,6 +247,7 @@ public final class UserConfigKeys {
                     STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
+                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE,
                     STORED_MAX_SUSPENDED_LINKS, STORED_MAX_KEPT_LINKS));
 
     public static final ConfigSectionList STORED_GROUPS = new ConfigSectionList(
@@ -237,6 +256,7 @@ public final class UserConfigKeys {
             USER_NAME,
             new ConfigSection("GROUP", "One group.", USER_NAME, USER_LINK, USER_ROLE, USER_PERMISSIONS,
                     USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
+                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE,
                     STORED_MAX_SUSPENDED_LINKS));
 
     public static final Option<String> DECOY_SECRET = Option.of(

@@ -20,12 +20,14 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
 import javax.transaction.xa.Xid;
 import org.apache.qpid.protonj2.client.Client;
 import org.apache.qpid.protonj2.client.ConnectionOptions;
@@ -86,6 +88,34 @@ class ClusterFailoverTest {
         for (ReconnectingClient client : ReconnectingClient.values()) {
             assertThat(drain(reader, client.name())).as(client.name()).containsExactly("before", "after");
         }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldStopAForgottenQueueAtItsShareOfTheDiskUnderEachLeader() throws Exception {
+        cluster.rootKeys = "storage: {max-size: 24MiB}\n";
+        cluster.startAll();
+
+        for (String leader : List.of("a", "b")) {
+            cluster.lead(leader);
+            BlockingQueue<String> events = new LinkedBlockingQueue<>();
+            Channel flooding = cluster.connect(leader).createChannel();
+            flooding.getConnection().addBlockedListener(events::add, () -> {});
+            flooding.queueDeclare("forgotten", true, false, false, null);
+            flooding.confirmSelect();
+            flooding.addConfirmListener((_, _) -> events.add("confirmed"), (_, _) -> events.add("rejected"));
+            String event;
+            do {
+                flooding.basicPublish("", "forgotten", MessageProperties.PERSISTENT_BASIC, new byte[100_000]);
+                event = events.take();
+            } while (event.equals("confirmed"));
+
+            assertThat(event).contains("share of the disk");
+            Channel bystander = cluster.connect("c").createChannel();
+            publish(bystander, "own-" + leader, "passes");
+            assertThat(drain(bystander, "own-" + leader)).containsExactly("passes");
+        }
+        cluster.connect("c").createChannel().queueDelete("forgotten");
     }
 
     @Test

@@ -21,6 +21,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** Selectors, no-local, browsers and message groups. */
 class FilterContractTest {
@@ -333,5 +335,37 @@ class FilterContractTest {
         for (String text : texts) {
             session.send(queue, ContractMessage.of(text, Map.of("JMSXGroupID", text.substring(0, 1))));
         }
+    }
+
+    /** The selectors read more names than are looked up singly, and cost more than is evaluated in one turn. */
+    @Contract(ContractFeature.SELECTORS)
+    void shouldApplyExpensiveSelectorsToLargeHeaders(ContractFixture fixture, ContractClient peer) throws Exception {
+        ContractDestination topic = fixture.topic();
+        String expensive = IntStream.range(0, 10).mapToObj(i -> "p" + i + " IS NULL AND ").collect(Collectors.joining())
+                + "padding LIKE '%" + "p".repeat(120) + "_%' AND n = ";
+        JmsContractSession session = fixture.jmsSession();
+        List<Receiver> receivers = new ArrayList<>();
+        for (int n = 1; n <= 3; n++) {
+            receivers.add(session.consume(topic, expensive + n, false));
+        }
+
+        ContractSession sending = fixture.connect(peer, false).session();
+        for (int n = 0; n <= 3; n++) {
+            sending.send(topic, ContractMessage.of("" + n, Map.of("n", n, "padding", "p".repeat(15_000))));
+        }
+
+        for (int n = 1; n <= 3; n++) {
+            receivers.get(n - 1).take("" + n);
+        }
+        fixture.awaitStored(0);
+    }
+
+    @Contract(ContractFeature.SELECTORS)
+    void shouldRefuseATooComplexSelector(ContractFixture fixture, Kind kind) throws Exception {
+        ContractDestination destination = fixture.destination(kind);
+        JmsContractSession session = (JmsContractSession) fixture.connect().expectFailure().session();
+
+        assertThatThrownBy(() -> session.consume(destination, "s LIKE '%a%' OR ".repeat(65) + "n = 1", false))
+                .hasStackTraceContaining("too complex");
     }
 }

@@ -23,7 +23,6 @@ class LateLoginTest {
         return SluiceMQ.builder()
                 .port(0)
                 .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(1))
-                .limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 6)
                 .start();
     }
 
@@ -39,7 +38,21 @@ class LateLoginTest {
 
     @Test
     @Tag("full")
-    void shouldLogInAfterTheTimeoutWithinHalfOfTheLimit() throws Exception {
+    void shouldGiveWayToAClientThatLogsIn() throws Exception {
+        try (SluiceMQ server =
+                SluiceMQ.builder().port(0).limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 1).start()) {
+            ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort());
+            try (ActiveMQConnection unused = (ActiveMQConnection) factory.createConnection("guest", "guest");
+                    Connection used = factory.createConnection("guest", "guest")) {
+                used.createSession(false, Session.AUTO_ACKNOWLEDGE).createTemporaryQueue();
+                InteropFixture.until("the unused connection is closed", unused::isTransportFailed);
+            }
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldLogInAfterTheTimeout() throws Exception {
         try (SluiceMQ server = start()) {
             ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort());
             List<Object> factories = new ArrayList<>(); // HornetQ closes a factory that is unreachable
@@ -51,9 +64,6 @@ class LateLoginTest {
             }
             try (Connection waiting = factory.createConnection("guest", "guest")) {
                 awaitTimeout(server);
-                try (ActiveMQConnection surplus = (ActiveMQConnection) factory.createConnection("guest", "guest")) {
-                    InteropFixture.until("the fourth is closed", surplus::isTransportFailed);
-                }
                 waiting.createSession(false, Session.AUTO_ACKNOWLEDGE).createTemporaryQueue();
             }
             for (Object sessions : core) {

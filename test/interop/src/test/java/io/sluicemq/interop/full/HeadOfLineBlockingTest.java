@@ -99,7 +99,9 @@ class HeadOfLineBlockingTest {
             channel.basicQos(10);
             channel.queueDelete(queue);
         }
-        InteropFixture.until("the publisher is still blocked", sender::isBlocked);
+        // The connection now sends elsewhere, so its channels stay active within the disk allowance.
+        InteropFixture.until("the publishes are still blocked",
+                () -> mode == Mode.PLAIN ? lab.counters().parkedMessages() == MESSAGES - LIMIT : sender.isBlocked());
         assertThat(lab.depth(full)).isEqualTo(LIMIT);
 
         drain(connection.createChannel(), full, 0, MESSAGES);

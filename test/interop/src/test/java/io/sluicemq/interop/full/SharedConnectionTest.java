@@ -192,7 +192,7 @@ class SharedConnectionTest {
         channel.confirmSelect();
         channel.addConfirmListener((_, _) -> {}, (tag, _) -> rejected.complete(tag));
         channel.basicPublish("", full, null, new byte[10]);
-        channel.basicPublish("", full, null, new byte[10 << 20]);
+        channel.basicPublish("", full, null, new byte[8 << 20]);
         lab.awaitParked(2);
 
         BackgroundPublisher.start(lab.connect().createChannel(), lab.queue(), Mode.CONFIRMED,

@@ -66,9 +66,11 @@ class WaitReasonTest {
             case JOURNAL_CAPACITY -> new Case("the disk of the journal", this::uploadToHungDisk);
             case JOURNAL_SYNC -> new Case("the disk of the journal", this::publishToHungDisk);
             case REPLICATION -> new Case("the leader's disk", this::publishToHungLeader);
-            case YIELDING -> new Case("the other clients of event loop", this::floodFanOut);
+            case YIELDING -> new Case("mostly user 'guest' in virtual host '/'", this::floodFanOut);
             case THROTTLED -> new Case("the consumers of queue 'q'", this::outrunConsumer);
             case FULL_ADDRESS -> new Case("'q' (max-size-messages 1)", this::publishToFullAddress);
+            case RATE_LIMIT -> new Case("max-publish-byte-rate 1 of virtual host '/'", this::exceedPublishRate);
+            case DISPATCH_RATE -> new Case("max-dispatch-rate 1 of queue 'q'", this::exceedDispatchRate);
             case CONVERSION -> new Case("the conversions", this::convertFromHungDisk);
             case OUTPUT -> new Case("does not read its socket", this::ignoreResponses);
             case ALARM -> new Case("disk", this::publishToFullDisk);
@@ -98,6 +100,20 @@ class WaitReasonTest {
         await().atMost(TIMEOUT).until(() -> broker.counters().parkedMessages() > 6);
 
         assertThat(WhyCommand.waits(broker)).containsOnlyKeys(WaitReason.ALARM.label());
+    }
+
+    private void exceedPublishRate() throws Exception {
+        start("virtual-host-limits: [{name: /, max-publish-byte-rate: 1}]");
+        publish(1000);
+        publish(1000);
+    }
+
+    private void exceedDispatchRate() throws Exception {
+        start("address-settings: [{match: q, max-dispatch-rate: 1}]");
+        channel.basicConsume(QUEUE, true, (_, _) -> {}, _ -> {});
+        for (int i = 0; i < 100; i++) {
+            publish(1);
+        }
     }
 
     private void createSessionOnHungDisk() throws Exception {

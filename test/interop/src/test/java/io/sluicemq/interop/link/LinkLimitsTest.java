@@ -11,6 +11,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -167,5 +168,24 @@ class LinkLimitsTest extends LinkedBrokers {
         a.publish("q", 0, 1);
 
         eventually(() -> assertThat(consumer.receiveNoWait()).isNotNull());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"max-publish-rate", "max-dispatch-rate"})
+    @Tag("full")
+    void shouldKeepOtherQueuesFlowingBesideARateLimit(String key) throws Exception {
+        String limit = "address-settings: [{match: q, " + key + ": 1}]\n";
+        boolean onSender = key.equals("max-dispatch-rate");
+        Node b = start("b", onSender ? "" : limit).declare("q", "other");
+        String bridge = entry("bridges", b.port(), STATIC);
+        Node a = start("a", (onSender ? limit : "") + bridge);
+        a.publish("q", 0, 300);
+        a.publish("other", 0, 600);
+
+        b.consume("other", 100, true).awaitInOrder(600);
+        assertThat(b.channel.messageCount("q")).isLessThan(300);
+        a.reload(bridge);
+        b.reload("");
+        b.consume("q", 100, true).awaitInOrder(300);
     }
 }

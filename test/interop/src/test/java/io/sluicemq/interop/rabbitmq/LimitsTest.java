@@ -3,7 +3,6 @@ package io.sluicemq.interop.rabbitmq;
 import static io.sluicemq.interop.lab.InteropFixture.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
@@ -16,7 +15,6 @@ import io.sluicemq.interop.lab.ConfirmRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.config.LimitConfigKeys;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -88,16 +86,8 @@ class LimitsTest {
                 peer.send(RawAmqp091Client.HEADER);
                 peer.expect(0, AMQP.Connection.Start.class);
             }
-            RawAmqp091Client oneTooMany = lab.dial();
-            assertThat(oneTooMany.readToEnd()).isEmpty();
-            waiting[0].close();
-            await().atMost(Duration.ofSeconds(5)).until(() -> {
-                try {
-                    return lab.connect().isOpen();
-                } catch (IOException e) {
-                    return false;
-                }
-            });
+            assertThat(lab.connect().isOpen()).isTrue();
+            assertThat(waiting[0].readToEnd()).isEmpty();
             lab.cleanUp();
         }
     }

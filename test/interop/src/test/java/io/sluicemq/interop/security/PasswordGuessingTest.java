@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,14 +26,11 @@ class PasswordGuessingTest {
     @TempDir
     private Path directory;
 
-    private static final int MAX_FAILURES = 6;
-
     private SecuredBroker broker;
     private final LogCapture log = new LogCapture();
 
-    @BeforeEach
-    void start() {
-        broker = new SecuredBroker(directory, "limits: {max-login-failures: " + MAX_FAILURES + "}");
+    private void start(int maxFailures) {
+        broker = new SecuredBroker(directory, "limits: {max-login-failures: " + maxFailures + "}");
         broker.grant("#", "#", "#");
     }
 
@@ -46,18 +42,15 @@ class PasswordGuessingTest {
 
     /** The limit is low so that no failure expires during the test, even on a slow machine. */
     @Test
-    void shouldThrottleAttackerButNotKnownClient() throws Exception {
-        broker.rabbit(SecuredBroker.BOSS).close();
-        for (int i = 0; i < MAX_FAILURES; i++) {
-            String guess = "guess" + i;
-            assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN, guess).newConnection())
-                    .isInstanceOf(AuthenticationFailureException.class);
-        }
+    void shouldThrottleAttackerButNotOtherUsersOfItsAddress() throws Exception {
+        start(1);
+        assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN, "guess").newConnection())
+                .isInstanceOf(AuthenticationFailureException.class);
         assertThatThrownBy(() -> broker.rabbit(SecuredBroker.ANN)).as("even the correct password fails")
                 .isInstanceOf(AuthenticationFailureException.class);
         assertThatThrownBy(() -> broker.jms(SecuredBroker.ANN)).isInstanceOf(JMSSecurityException.class);
-        try (Connection known = broker.rabbit(SecuredBroker.BOSS)) {
-            assertThat(known.isOpen()).isTrue();
+        try (Connection other = broker.rabbit(SecuredBroker.BOSS)) {
+            assertThat(other.isOpen()).isTrue();
         }
         assertThat(log.messages(Level.WARN)).anySatisfy(
                 line -> assertThat(line).contains("Login refused for user 'ann' from 127.0.0.1:")
@@ -66,6 +59,7 @@ class PasswordGuessingTest {
 
     @Test
     void shouldNeverRevealPassword() throws Exception {
+        start(6);
         String secret = "s3cr3t-w0rd";
         for (String user : List.of(SecuredBroker.ANN, "nobody", "\u0007odd\nname")) {
             assertThatThrownBy(() -> broker.rabbit(user, secret).newConnection()).hasMessageNotContaining(secret);

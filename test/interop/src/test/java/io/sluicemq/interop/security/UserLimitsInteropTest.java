@@ -247,4 +247,28 @@ class UserLimitsInteropTest {
             }
         }
     }
+
+    @Test
+    void shouldLimitThePublishRateOfOneUserOverAllConnections() throws Exception {
+        limit(UserLimit.PUBLISH_BYTE_RATE, 1);
+        try (Connection first = broker.rabbit(SecuredBroker.ANN); Connection second = broker.rabbit(SecuredBroker.ANN);
+                Connection other = broker.rabbit(SecuredBroker.BOSS)) {
+            publishConfirmed(first).waitForConfirmsOrDie(30_000);
+            Channel waiting = publishConfirmed(second);
+            Awaitility.await().atMost(Duration.ofSeconds(30))
+                    .until(() -> broker.broker.counters().parkedMessages() == 1);
+            publishConfirmed(other).waitForConfirmsOrDie(30_000);
+
+            limit(UserLimit.PUBLISH_BYTE_RATE, Quota.UNLIMITED);
+            waiting.waitForConfirmsOrDie(30_000);
+        }
+        awaitNone();
+    }
+
+    private static Channel publishConfirmed(Connection connection) throws IOException {
+        Channel channel = connection.createChannel();
+        channel.confirmSelect();
+        channel.basicPublish("", channel.queueDeclare().getQueue(), null, new byte[1000]);
+        return channel;
+    }
 }

@@ -311,6 +311,22 @@ class PartitionedHostTest {
     }
 
     @Test
+    void shouldRefuseAPartitionThatIsRestoredAloneUntilTheOperatorAcceptsIt() throws Exception {
+        assertThat(backUp("b", "backup-")).as("%s", output).isZero();
+        shards.stop("b");
+        Files.move(shards.data("b"), directory.resolve("replaced-b"));
+        Files.move(directory.resolve("backup-b"), shards.data("b"));
+
+        shards.launch("b", shards.config("b"));
+
+        eventually(() -> assertThat(shards.admin("b").problems().toString()).contains("but shard a is not restored"));
+        assertThat(shards.catalog("b").state().served()).isEmpty();
+        Files.delete(shards.data("b").resolve("backup-set.txt"));
+        shards.restart("b");
+        eventually(() -> assertThat(shards.catalog("b").state().served()).contains("/"));
+    }
+
+    @Test
     void shouldRecoverTheDeclarationsOfLostRevisionsFromThePartitions() throws Exception {
         Map<String, byte[]> older = new HashMap<>();
         for (String shard : shards.members) {

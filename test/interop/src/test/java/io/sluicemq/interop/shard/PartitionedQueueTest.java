@@ -445,7 +445,7 @@ class PartitionedQueueTest {
         Channel a = shards.channel("a");
         String replies = a.queueDeclare().getQueue();
         publish(shards.channel("b"), replies, new byte[100_000], 200);
-        eventually(() -> assertThat(a.messageCount(replies)).isEqualTo(10));
+        eventually(() -> assertThat(a.messageCount(replies)).as("the limit and those in transit").isBetween(10L, 95L));
 
         AtomicInteger received = new AtomicInteger();
         a.basicConsume(replies, true, (_, _) -> received.incrementAndGet(), _ -> {});

@@ -72,6 +72,12 @@ public final class EngineInspector {
         return sum;
     }
 
+    /** Whether a disk alarm is active, or a queue is marked as having reached its share of the disk. */
+    public boolean hasDiskLimits() {
+        return engine.context(0).alarms.hasAnyDiskAlarm()
+                || queues().stream().anyMatch(each -> each.disk().isLimited());
+    }
+
     public boolean waitsForJournal() {
         for (int i = 0; i < engine.loops(); i++) {
             if (engine.context(i).journalBackpressure.hasWaitingWrites()) {

@@ -29,6 +29,8 @@ public final class ClusterSimulation {
     final ClusterHistory history = new ClusterHistory();
     final SimulatedConsensus log = new SimulatedConsensus(this);
     final PlantedFault fault;
+    /** Whether the cluster starts from the journal of a single broker, which ends in recycled segments. */
+    final boolean adoptsJournal;
     /** The innermost running worker. */
     String worker = "";
 
@@ -45,6 +47,7 @@ public final class ClusterSimulation {
         this.random = new SplittableRandom(seed);
         this.faultySteps = faultySteps;
         this.fault = fault;
+        this.adoptsJournal = seed % 3 == 0;
     }
 
     /** Throws an {@link AssertionError} whose root cause is the first violation. */

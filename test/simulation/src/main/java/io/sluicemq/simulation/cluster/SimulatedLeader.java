@@ -17,7 +17,8 @@ import java.util.UUID;
 
 /** The real journal and broker engine of one epoch, with a client. */
 final class SimulatedLeader {
-    private static final JournalOptions OPTIONS = JournalOptions.defaults()
+    static final UUID JOURNAL_ID = new UUID(1, 2);
+    static final JournalOptions OPTIONS = JournalOptions.defaults()
             .withSegmentBytes(12 << 10)
             .withBuffers(4, 2048)
             .withMaxRecordBytes(64 << 10)
@@ -46,7 +47,7 @@ final class SimulatedLeader {
                     case EARLY_CONFIRM -> new EarlyConfirmDisk(epoch.disk());
                     default -> epoch.disk();
                 };
-        RecoveredBrokerState store = RecoveredBrokerState.open(disk, OPTIONS, workers, new UUID(1, 2));
+        RecoveredBrokerState store = RecoveredBrokerState.open(disk, OPTIONS, workers, JOURNAL_ID);
         BrokerConfig config = new BrokerConfig(List.of("/"), 64 << 20, () -> "generated")
                 .withFormats(List.of(SimulatedMessageFormat.FORMAT));
         engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)), store, this::onJournalState);

@@ -7,10 +7,12 @@ import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import io.sluicemq.store.replica.SnapshotSource;
+import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
@@ -38,6 +40,11 @@ final class SimulatedMember {
         this.log = simulation.log;
         this.random = simulation.random;
         this.id = id;
+        if (simulation.adoptsJournal) {
+            try (var single = new RecyclingJournal(files, SimulatedLeader.OPTIONS, SimulatedLeader.JOURNAL_ID)) {
+                single.fillUntilSegment(3, "stale".repeat(200).getBytes(StandardCharsets.US_ASCII));
+            }
+        }
         Replica.create(files, meta, Map.of());
         open();
     }

@@ -56,7 +56,7 @@ final class FeatureClient implements SessionListener {
 
     /** During a memory alarm, the broker limits the bytes in all transactions together. */
     void onCommitFailed(BrokerError error) {
-        if (!(error instanceof BrokerError.LimitReached)) {
+        if (!(error instanceof BrokerError.LimitReached || error instanceof BrokerError.Overloaded)) {
             onUnexpected(error);
         }
     }

@@ -46,7 +46,7 @@ final class SpoolWorkload extends FeatureWorkload {
         FeatureClient sender = clients.getLast();
         switch (random.nextInt(5)) {
             case 0 -> publishSome(sender);
-            case 1 -> sender.loop.run(((InputBudget.Holder) sender.session.producers())::spill);
+            case 1 -> sender.loop.run(((InputBudget.Client) sender.session.producers())::spill);
             default -> consume(clients.getFirst());
         }
     }

@@ -42,6 +42,8 @@ final class ChannelIsolationScenario {
             Channel channel = connection.createChannel();
             channel.queueDeclare("free", mode == Mode.PERSISTENT, false, false, null);
             channel.queueDeclare("full", mode == Mode.PERSISTENT, false, false, null);
+            // Otherwise the blocked channel would resume, and use its disk allowance during the measurement.
+            channel.basicPublish("", "free", null, new byte[BODY_BYTES]);
             if (withFull) {
                 blocked = FullSpeedPublisher.start(connection, "full", BODY_BYTES, mode);
                 FullSpeedPublisher full = blocked;

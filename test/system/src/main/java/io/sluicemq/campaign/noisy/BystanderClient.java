@@ -1,13 +1,16 @@
 package io.sluicemq.campaign.noisy;
 
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
+import java.io.IOException;
+import java.net.URI;
+import java.net.URLConnection;
 import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
-/** Repeatedly sends a transient message through its own empty queue, and times the confirm and the delivery. */
+/** Repeatedly sends a message through its own empty queue, and times the confirm and the delivery. */
 final class BystanderClient {
 
     private static final int BODY_BYTES = 10;
@@ -15,23 +18,58 @@ final class BystanderClient {
     private static final int LARGE_PERIOD = 20;
     private static final int INTERVAL_MILLIS = 50;
 
-    private final ClientProtocol protocol;
-    private final WorkloadClients clients;
-    private final ProtocolDriver driver;
-    private final MessageTemplate template;
+    private interface RoundTrip {
+        void run(int bodyBytes) throws Exception;
+    }
+
+    private final String name;
+    private final RoundTrip operation;
     private final CountDownLatch stopping = new CountDownLatch(1);
     private final Future<Void> task;
     private volatile Long inFlightSinceNanos;
     private volatile long maxNanos;
 
     /** @param large whether every twentieth message has 2 MiB instead of 10 bytes */
-    BystanderClient(ClientProtocol protocol, WorkloadClients clients, boolean large) throws Exception {
-        this.protocol = protocol;
-        this.clients = clients;
-        this.template = MessageTemplate.toQueue("bystander-" + protocol, false);
-        this.driver = clients.connect(protocol, SessionMode.AUTO_ACK, ProtocolDriver.DEFAULT_PREFETCH);
+    static BystanderClient connected(ClientProtocol protocol, WorkloadClients clients, boolean large,
+            boolean persistent)
+            throws Exception {
+        MessageTemplate template = MessageTemplate.toQueue("bystander-" + protocol, persistent);
+        ProtocolDriver driver = clients.connect(protocol, SessionMode.AUTO_ACK, ProtocolDriver.DEFAULT_PREFETCH);
         clients.declareQueue(template.destination());
         driver.subscribe(template.destination());
+        return new BystanderClient(protocol.name(), clients, large, bodyBytes -> {
+            clients.publish(driver, template, 1, bodyBytes);
+            clients.receive(driver);
+        });
+    }
+
+    /** Returns an MQTT bystander whose round trip includes a new connection, its login and its subscription. */
+    static BystanderClient reconnecting(BrokerEndpoints broker, DeviceConnection.Transport transport,
+            WorkloadClients clients)
+            throws Exception {
+        return new BystanderClient("reconnecting MQTT/" + transport, clients, false, bodyBytes -> {
+            try (var connection = new DeviceConnection(broker, DeviceConnection.Protocol.MQTT, transport)) {
+                connection.logIn(clients.virtualHost() + ":guest", "guest", "", false);
+                connection.subscribe("bystander", true);
+                connection.publish("bystander", bodyBytes, true);
+                connection.receive();
+            }
+        });
+    }
+
+    /** Returns a bystander whose round trip is a liveness probe on a new HTTP connection. */
+    static BystanderClient probing(BrokerEndpoints broker, WorkloadClients clients) throws Exception {
+        return new BystanderClient("HTTP", clients, false, _ -> {
+            URLConnection probe =
+                    URI.create("http://127.0.0.1:" + broker.httpPort() + "/health/live").toURL().openConnection();
+            probe.setRequestProperty("Connection", "close");
+            probe.getInputStream().close();
+        });
+    }
+
+    private BystanderClient(String kind, WorkloadClients clients, boolean large, RoundTrip operation) throws Exception {
+        this.name = "the " + kind + " bystander in virtual host " + clients.virtualHost();
+        this.operation = operation;
         // The first round trip loads classes in both processes and is not measured.
         int largeBytes = large ? LARGE_BODY_BYTES : BODY_BYTES;
         roundTrip(largeBytes);
@@ -46,8 +84,11 @@ final class BystanderClient {
 
     private void roundTrip(int bodyBytes) throws Exception {
         inFlightSinceNanos = System.nanoTime();
-        clients.publish(driver, template, 1, bodyBytes);
-        clients.receive(driver);
+        try {
+            operation.run(bodyBytes);
+        } catch (IOException e) {
+            throw new IOException(name + " failed", e);
+        }
         maxNanos = maxLatency().toNanos();
         inFlightSinceNanos = null;
     }
@@ -66,6 +107,6 @@ final class BystanderClient {
 
     @Override
     public String toString() {
-        return "the " + protocol + " bystander in virtual host " + clients.virtualHost();
+        return name;
     }
 }

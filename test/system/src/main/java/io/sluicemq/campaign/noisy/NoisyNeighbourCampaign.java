@@ -5,6 +5,8 @@ import ch.qos.logback.classic.Logger;
 import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,15 +18,18 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Runs seeded random workloads or named scenarios, and prints a replay command for each failure. An odd seed selects a
+ * Runs seeded random workloads or named scenarios, and prints a replay command for each failure. A seed selects an
+ * {@link ExhaustionPlan}. With {@code --memory}, an odd seed selects a
  * {@link WorkloadPlan} of a few busy clients, and an even one a {@link CrowdPlan} of up to 1,000 connections.
  */
 @Command(name = "noisy-neighbour", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Overloads a broker with a small heap and checks for crashes, standstills and delayed bystanders.",
+        description = "Overloads a broker with a small heap and disk, and checks for crashes, standstills and delayed bystanders.",
         footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     static final int HEAP_MEBIBYTES = 128;
+
+    private static final long MAX_DISK_BYTES = 4L << 30;
 
     /** Allows for the bystanders' messages in flight. */
     private static final long IDLE_BYTES = 4096;
@@ -33,9 +38,17 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
             description = "First seed, or a list of the first seeds (default: ${DEFAULT-VALUE}).")
     private List<Long> firstSeeds;
 
-    @Option(names = "--workloads", defaultValue = "200",
+    @Option(names = "--workloads", defaultValue = "100",
             description = "Number of workloads; further seeds are consecutive (default: ${DEFAULT-VALUE}).")
     private int workloads;
+
+    @Option(names = "--memory",
+            description = "Run workloads that publish up to three times the heap, instead of those for default settings.")
+    private boolean memory;
+
+    @Option(names = "--dir", paramLabel = "DIR", defaultValue = "${env:SLUICEMQ_SMALL_DISK}",
+            description = "A file system of at most 4 GiB, which the workloads for default settings fill (default: a new one).")
+    private Path disk;
 
     @Option(names = "--scenario", split = ",", arity = "0..1", paramLabel = "NAME",
             description = "Run these scenarios, or all, instead of random workloads: ${COMPLETION-CANDIDATES}.")
@@ -74,15 +87,18 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        WorkloadRunner runner = new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds),
-                List.of(ClientProtocol.values()), scenarios == null);
         if (scenarios != null) {
             for (NoisyScenario scenario : scenarios.isEmpty() ? List.of(NoisyScenario.values()) : scenarios) {
-                runScenario(runner, scenario);
+                runScenario(runner(null), scenario);
             }
         } else if (protocols == null) {
+            if (!memory
+                    && (disk == null || !Files.isDirectory(disk) || disk.toFile().getTotalSpace() > MAX_DISK_BYTES)) {
+                out.println("--dir must be on a file system of at most 4 GiB.");
+                return CommandLine.ExitCode.USAGE;
+            }
             while (passed + failed < workloads) {
-                runSeedsUntilFailure(runner);
+                runOnNewBroker();
             }
         }
         if (passed + failed == 0) {
@@ -91,6 +107,24 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
         }
         out.println(passed + " passed with bystanders within " + longestMillis + " ms, " + failed + " failed.");
         return failed == 0 ? 0 : 1;
+    }
+
+    private WorkloadRunner runner(BrokerEndpoints endpoints) {
+        return new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds),
+                List.of(ClientProtocol.values()), memory && scenarios == null, endpoints);
+    }
+
+    private void runOnNewBroker() throws Exception {
+        if (memory) {
+            try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, CrowdWorkload.CONFIG).start()) {
+                runSeedsUntilFailure(runner(null), broker, Integer.toString(broker.port()));
+            }
+        } else {
+            try (DefaultSettingsBroker broker = new DefaultSettingsBroker(disk)) {
+                String[] endpoints = broker.endpointArguments();
+                runSeedsUntilFailure(runner(BrokerEndpoints.parse(endpoints)), broker.process(), endpoints);
+            }
+        }
     }
 
     private void runScenario(WorkloadRunner runner, NoisyScenario scenario) throws Exception {
@@ -111,16 +145,17 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
     }
 
     /** The workloads share one broker, so that leaks accumulate. */
-    private void runSeedsUntilFailure(WorkloadRunner runner) throws Exception {
-        try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, CrowdWorkload.CONFIG).start();
-                WorkloadProcess noise = new WorkloadProcess(broker.port())) {
+    private void runSeedsUntilFailure(WorkloadRunner runner, BrokerProcess broker, String... endpoints)
+            throws Exception {
+        try (WorkloadProcess noise = new WorkloadProcess(endpoints)) {
             List<String> history = new ArrayList<>();
             while (passed + failed < workloads) {
                 int listed = Math.min(passed + failed, firstSeeds.size() - 1);
                 long seed = firstSeeds.get(listed) + passed + failed - listed;
                 history.add(Long.toString(seed));
-                String name = WorkloadProcess.plan(seed).toString();
-                if (!report(name, "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
+                String name = (memory ? WorkloadProcess.plan(seed) : ExhaustionPlan.of(seed)).toString();
+                String replayOptions = (memory ? "--memory " : "") + "--seed " + seed + " --workloads 1";
+                if (!report(name, replayOptions, () -> runner.run(broker, clients -> {
                     noise.run(seed, clients::recordProgress);
                     awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));
                     noise.closeClients(clients::recordProgress);

@@ -4,6 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,13 +39,14 @@ final class WorkloadProcess implements AutoCloseable {
 
     private final ChildJvm jvm;
 
-    WorkloadProcess(int port) throws IOException {
+    /** @param arguments the broker's port for the memory workloads, or else those of {@link BrokerEndpoints#parse} */
+    WorkloadProcess(String... arguments) throws IOException {
         List<String> command = new ArrayList<>(LOW_PRIORITY);
         command.addAll(ChildJvm.command(
                 List.of(HEAP_OPTION, "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
                         "-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile", "")),
                 System.getProperty("java.class.path"), WorkloadProcess.class));
-        command.add(Integer.toString(port));
+        command.addAll(List.of(arguments));
         jvm = ChildJvm.start(new ProcessBuilder(command), ChildJvm.newLog());
     }
 
@@ -85,15 +87,16 @@ final class WorkloadProcess implements AutoCloseable {
         jvm.close();
     }
 
-    /** Reads seeds from standard input, and exits at the first failure. The argument is the broker's port. */
-    public static void main(String[] arguments) {
+    /** Reads seeds from standard input, and exits at the first failure. */
+    public static void main(String[] arguments) throws IOException, GeneralSecurityException {
+        BrokerEndpoints endpoints = arguments.length == 1 ? null : BrokerEndpoints.parse(arguments);
         // Clients are killed on purpose, and unexpected failures reach the workload as exceptions.
         ((Logger) LoggerFactory.getLogger("org.apache")).setLevel(Level.OFF);
         try {
             for (String seed = IO.readln(); seed != null; seed = IO.readln()) {
                 WorkloadClients clients =
                         new WorkloadClients(Integer.parseInt(arguments[0]), WorkloadRunner.DEFAULT_HOST);
-                runWorkload(Long.parseLong(seed), clients);
+                runWorkload(workload(Long.parseLong(seed), endpoints, clients), clients);
                 IO.println(DONE);
                 IO.readln(); // the leak check must also see what idle connections retain
                 checkClients(clients);
@@ -107,11 +110,18 @@ final class WorkloadProcess implements AutoCloseable {
         System.exit(0);
     }
 
-    private static void runWorkload(long seed, WorkloadClients clients)
-            throws InterruptedException, ExecutionException {
-        Future<Void> workload = clients.start(plan(seed) instanceof WorkloadPlan plan
+    private static WorkloadClients.ClientTask workload(long seed, BrokerEndpoints endpoints, WorkloadClients clients) {
+        if (endpoints != null) {
+            return new ExhaustionWorkload(ExhaustionPlan.of(seed), endpoints, clients)::run;
+        }
+        return plan(seed) instanceof WorkloadPlan plan
                 ? new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients)::run
-                : new CrowdWorkload(CrowdPlan.of(seed), clients)::run);
+                : new CrowdWorkload(CrowdPlan.of(seed), clients)::run;
+    }
+
+    private static void runWorkload(WorkloadClients.ClientTask task, WorkloadClients clients)
+            throws InterruptedException, ExecutionException {
+        Future<Void> workload = clients.start(task);
         boolean done;
         do {
             done = hasEnded(workload);

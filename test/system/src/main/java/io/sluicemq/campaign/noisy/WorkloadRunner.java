@@ -17,9 +17,11 @@ import java.util.stream.Stream;
  * @param standstillTimeout the limit for the time in which no client of the workload makes progress
  * @param protocols the protocols of the bystanders
  * @param largeMessages whether the bystanders in the other virtual host also send 2 MiB
+ * @param endpoints if not null, the messages are persistent, and further bystanders connect for each round trip
  */
 record WorkloadRunner(
-        Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols, boolean largeMessages) {
+        Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols, boolean largeMessages,
+        BrokerEndpoints endpoints) {
 
     private static final int CHECK_MILLIS = 100;
 
@@ -30,7 +32,7 @@ record WorkloadRunner(
     private static final String OPTIONS_PROPERTY = "noisy.broker.options";
 
     WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols) {
-        this(maxLatency, standstillTimeout, protocols, false);
+        this(maxLatency, standstillTimeout, protocols, false, null);
     }
 
     interface NoisyWorkload {
@@ -40,12 +42,15 @@ record WorkloadRunner(
     /** Describes a broker with the bystanders' virtual hosts. {@code config} is YAML and may be empty. */
     static BrokerProcess.Builder broker(int heapMebibytes, String config) throws IOException {
         // A fixed loop count makes a seed comparable between machines.
+        return brokerWithoutData(heapMebibytes, "io-threads: 2\n" + config).temporaryData();
+    }
+
+    static BrokerProcess.Builder brokerWithoutData(int heapMebibytes, String config) {
         return BrokerProcess.probed(heapMebibytes)
-                .config("io-threads: 2\nvirtual-hosts: [" + DEFAULT_HOST + ", " + OTHER_HOST + "]\n" + config)
+                .config("virtual-hosts: [" + DEFAULT_HOST + ", " + OTHER_HOST + "]\n" + config)
                 .jvmOptions(System.getProperty(OPTIONS_PROPERTY) instanceof String extra
                         ? extra.split(" +")
                         : new String[0])
-                .temporaryData()
                 .http();
     }
 
@@ -62,8 +67,14 @@ record WorkloadRunner(
                 WorkloadClients noisy = new WorkloadClients(broker, DEFAULT_HOST)) {
             noisy.start(() -> {
                 for (ClientProtocol protocol : protocols) {
-                    bystanders.add(new BystanderClient(protocol, sameHost, false));
-                    bystanders.add(new BystanderClient(protocol, otherHost, largeMessages));
+                    bystanders.add(BystanderClient.connected(protocol, sameHost, false, endpoints != null));
+                    bystanders.add(BystanderClient.connected(protocol, otherHost, largeMessages, endpoints != null));
+                }
+                if (endpoints != null) {
+                    bystanders.add(
+                            BystanderClient.reconnecting(endpoints, DeviceConnection.Transport.WEBSOCKET, sameHost));
+                    bystanders.add(BystanderClient.reconnecting(endpoints, DeviceConnection.Transport.TLS, otherHost));
+                    bystanders.add(BystanderClient.probing(endpoints, sameHost));
                 }
                 workload.run(noisy);
                 for (BystanderClient bystander : bystanders) {

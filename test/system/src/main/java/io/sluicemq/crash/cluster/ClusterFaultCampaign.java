@@ -1,5 +1,7 @@
 package io.sluicemq.crash.cluster;
 
+import io.sluicemq.crash.CrashLoadClient;
+import io.sluicemq.crash.RotatingBacklog;
 import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
@@ -141,6 +143,13 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             throws Exception {
         var injector = new ClusterFaultInjector(cluster, workload, random, Duration.ofMillis(electionMillis), out);
         List<ClusterFault> pending = new ArrayList<>();
+        var backlog = new RotatingBacklog();
+        cluster.await("the backlog is filled", () -> {
+            try (var connection = CrashLoadClient.connect(cluster.port("a"))) {
+                RotatingBacklog.fill(connection);
+                return true;
+            }
+        });
         for (int round = 1; round <= count; round++) {
             if (pending.isEmpty()) {
                 pending.addAll(faults);
@@ -152,6 +161,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             long ended = System.nanoTime();
             String last = workload.awaitProgress();
             out.printf("  all clients resumed within %.1f s, last the %s%n", (System.nanoTime() - ended) / 1e9, last);
+            rotate(cluster, backlog, round == count ? RotatingBacklog.LENGTH : 1);
             if (round % ROUNDS_PER_AUDIT == 0 || round == count) {
                 String auditor = cluster.awaitHealthy();
                 long confirmed = workload.audit(auditor);
@@ -160,6 +170,17 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
                 workload.resume();
             }
         }
+    }
+
+    /** A violation persists, so it ends the attempts with a timeout that names it. */
+    private static void rotate(ClusterProcesses cluster, RotatingBacklog backlog, int messages)
+            throws InterruptedException {
+        cluster.await("the backlog is intact", () -> {
+            try (var connection = CrashLoadClient.connect(cluster.port("a"))) {
+                backlog.rotate(connection, messages);
+                return true;
+            }
+        });
     }
 
     private static boolean compareJournals(ClusterProcesses cluster) throws IOException {

@@ -10,6 +10,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import jakarta.jms.Topic;
+import jakarta.jms.TransactionRolledBackException;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.lang.reflect.Field;
@@ -71,6 +72,8 @@ final class FailoverJmsClient implements HistoryClient {
     private Xid branch;
 
     private boolean associated;
+    /** The ActiveMQ client has kept a delivery of an earlier connection, and would repeat it beside the broker's. */
+    private boolean holdsStaleDelivery;
     /** The thread that is in {@link #untilConnectionCloses}, if any. Guarded by this object. */
     private Thread caller;
 
@@ -178,12 +181,13 @@ final class FailoverJmsClient implements HistoryClient {
                 return;
             }
         }
-        if (library.needsNewSessions()) {
+        if (library.needsNewSessions() || holdsStaleDelivery) {
             while (!sessions.isEmpty()) {
                 sessions.removeLast().close();
             }
             associated = false;
             openSessions();
+            holdsStaleDelivery = false;
         }
     }
 
@@ -237,7 +241,12 @@ final class FailoverJmsClient implements HistoryClient {
     @Override
     public void commit() throws JMSException, XAException, InterruptedException {
         if (xa == null) {
-            untilConnectionCloses(transacted::commit);
+            try {
+                untilConnectionCloses(transacted::commit);
+            } catch (TransactionRolledBackException e) {
+                holdsStaleDelivery = String.valueOf(e.getMessage()).contains("no longer assigned to the consumer");
+                throw e;
+            }
             return;
         }
         end(XAResource.TMSUCCESS);

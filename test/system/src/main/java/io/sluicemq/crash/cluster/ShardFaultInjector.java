@@ -281,6 +281,7 @@ final class ShardFaultInjector {
         for (String virtualHost : ShardWorkload.MOVABLE) {
             moveOff(shard, virtualHost);
         }
+        Files.deleteIfExists(older.resolve("backup-set.txt")); // accepts that the other partitions are not restored
         restore(shard, older);
         startWithProblem(shard, "unused copy");
         shards.accept(shard);

@@ -73,6 +73,31 @@ public final class DeleteCommand extends CommandGroup {
         });
     }
 
+    @Command(name = "sessions", mixinStandardHelpOptions = true,
+            description = "Delete the MQTT sessions that have no connection, and their messages.",
+            footer = {"", "  sluicemq delete sessions --idle 7d --owner devices --dry-run"})
+    int sessions(
+            @Option(names = "--idle", required = true, paramLabel = "DURATION",
+                    description = "Minimum time since the disconnection, such as 7d or 0s.") String idle,
+            @Option(names = "--owner", paramLabel = "USER",
+                    description = "Only the sessions of this user.") @Nullable String owner,
+            @Option(names = "--dry-run", description = "Only count the sessions.") boolean dryRun,
+            @Mixin ConfirmationPrompt confirmation,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.report(api -> {
+            Map<String, String> query = new LinkedHashMap<>(Map.of("idle", idle, "dry-run", String.valueOf(dryRun)));
+            if (owner != null) {
+                query.put("owner", owner);
+            }
+            if (!dryRun) {
+                confirmation.require(api, "Delete the sessions of " + (owner == null ? "all users" : owner)
+                        + " that have been idle for " + idle + ", and their messages");
+            }
+            long count = api.delete(api.pathInHost("sessions"), query, Map.of()).path("sessions").asLong();
+            return UnitFormat.count(count, "session") + (dryRun ? " would be deleted" : " deleted");
+        });
+    }
+
     @Command(name = "address", mixinStandardHelpOptions = true,
             description = "Delete a declared address that has no queues.",
             footer = {"", "  sluicemq delete address news"})

@@ -5,6 +5,7 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.flow.ResourceReport;
 import io.sluicemq.management.http.flow.WaitReport;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -49,6 +50,9 @@ public final class WhyBlockedCommand extends BrokerCommand {
             description = "List the blocking episodes of this period instead, such as 30m, 8h or 2d.")
     private @Nullable String since;
 
+    @Option(names = "--resources", description = "List every shared resource with its largest holders.")
+    private boolean allResources;
+
     @Mixin
     private ShardOption shard;
 
@@ -66,6 +70,12 @@ public final class WhyBlockedCommand extends BrokerCommand {
         Map<String, String> query = new HashMap<>();
         if (subject != null) {
             query.put("subject", subject);
+        }
+        if (allResources) {
+            if (since != null) {
+                throw new ParameterException(spec.commandLine(), "--resources cannot be combined with --since");
+            }
+            query.put("resources", "true");
         }
         if (since != null) {
             query.put("since", validDuration(since));
@@ -104,7 +114,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
         }
         for (JsonNode each : response.path("shards")) {
             ObjectNode part = (ObjectNode) each.deepCopy();
-            for (String field : List.of("addresses", "waits", "links")) {
+            for (String field : List.of("addresses", "waits", "resources", "links")) {
                 response.path(field).valueStream().filter(item -> item.path("shard").equals(each.path("shard")))
                         .forEach(part.putArray(field)::add);
             }
@@ -115,12 +125,23 @@ public final class WhyBlockedCommand extends BrokerCommand {
         return lines;
     }
 
+    private static List<String> lines(ResourceReport report) {
+        List<String> lines = new ArrayList<>();
+        for (ResourceReport.Entry each : report.resources()) {
+            lines.add(TerminalEscaper.escape(each.summary()));
+            each.holders().forEach(holder -> lines.add("  " + TerminalEscaper.escape(holder.description())));
+        }
+        return lines;
+    }
+
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
         List<String> links = BridgeReport.lines(response);
         List<String> waits = BlockedProducerReport.lines(WaitReport.fromJson(response), report);
+        List<String> resources = lines(ResourceReport.fromJson(response));
         boolean blocked = !report.addresses().isEmpty() || report.resourceAlarm() != null;
-        if (subject != null && !links.isEmpty() && !blocked && waits.isEmpty() && !response.has("cluster")) {
+        if (subject != null && !links.isEmpty() && !blocked && waits.isEmpty() && resources.isEmpty()
+                && !response.has("cluster")) {
             return links;
         }
         List<String> lines = new ArrayList<>();
@@ -131,7 +152,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
         if (blocked || (lines.isEmpty() && waits.isEmpty())) {
             lines.addAll(BlockedProducerReport.lines(report, subject));
         }
-        for (List<String> section : List.of(waits, links)) {
+        for (List<String> section : List.of(waits, resources, links)) {
             if (!section.isEmpty() && !lines.isEmpty()) {
                 lines.add("");
             }

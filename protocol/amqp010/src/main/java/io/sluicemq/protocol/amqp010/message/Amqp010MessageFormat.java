@@ -92,6 +92,11 @@ public final class Amqp010MessageFormat extends JmsMessageFormat<TransferHeader>
     }
 
     @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(TransferHeader header) {
+        return header.headers().decode();
+    }
+
+    @Override
     protected PortableMessage convert(Message message, TransferHeader header, Map<Property, Object> properties) {
         return Amqp010Converter.toPortable(message, header, priority(header), properties);
     }

@@ -201,7 +201,7 @@ public final class ManagementOperation {
             case BrokerError.NotAllowed _,BrokerError.LimitReached _ -> 403;
             case BrokerError.NotFound _ -> 404;
             case BrokerError.Inequivalent _,BrokerError.InvalidArgument _ -> 409;
-            case BrokerError.Unavailable _ -> 503;
+            case BrokerError.Unavailable _,BrokerError.Overloaded _ -> 503;
             default -> 400;
         };
         respond(status, Amqp10Error.of(error).description());

@@ -99,8 +99,7 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
 
     @Override
     public Map<String, @Nullable Object> headers(Message message) {
-        int map = EncodedValueReader.findSection(message.header(), MessageSectionCode.APPLICATION_PROPERTIES);
-        return map < 0 ? Map.of() : Amqp10ValueDecoder.decodeMap(message.header(), map);
+        return allApplicationHeaders(message.header());
     }
 
     @Override
@@ -144,6 +143,12 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
         int map = EncodedValueReader.findSection(header, MessageSectionCode.APPLICATION_PROPERTIES);
         int at = map < 0 ? -1 : EncodedValueReader.mapValue(header, map, name);
         return at < 0 ? null : Amqp10ValueDecoder.decode(header, at);
+    }
+
+    @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(byte[] header) {
+        int map = EncodedValueReader.findSection(header, MessageSectionCode.APPLICATION_PROPERTIES);
+        return map < 0 ? Map.of() : Amqp10ValueDecoder.decodeMap(header, map);
     }
 
     @Override

@@ -147,7 +147,11 @@ final class Amqp10ValueDecoder {
         for (int left = EncodedValueReader.items(bytes, at); left > 0; left -= 2) {
             int value = EncodedValueReader.end(bytes, key);
             if (Amqp10TypeCode.isText(EncodedValueReader.code(bytes, key))) {
-                named.put(EncodedValueReader.text(bytes, key), decode(bytes, value));
+                String name = EncodedValueReader.text(bytes, key);
+                Object decoded = decode(bytes, value);
+                if (!named.containsKey(name)) { // a lookup also finds the first of several
+                    named.put(name, decoded);
+                }
             }
             key = EncodedValueReader.end(bytes, value);
         }

@@ -169,7 +169,11 @@ public final class PacketReader {
     public Map<String, @Nullable Object> properties() {
         Map<String, @Nullable Object> properties = new LinkedHashMap<>();
         for (int left = propertyCount(); left > 0; left--) {
-            properties.put(simpleString(), value(false));
+            String name = simpleString();
+            Object decoded = value(false);
+            if (!properties.containsKey(name)) { // a lookup also finds the first of several
+                properties.put(name, decoded);
+            }
         }
         return properties;
     }

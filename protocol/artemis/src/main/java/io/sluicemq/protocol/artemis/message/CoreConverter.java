@@ -127,7 +127,7 @@ final class CoreConverter {
             properties.put(CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(JmsDestination.ofKind(address, kind)));
         }
         properties.put(CoreHeader.ROUTING_TYPE, routingTypeOf(message));
-        UUID id = toUuid(portable, properties);
+        UUID id = toUuid(message, portable, properties);
         JmsMessageType type = CoreBodyConverter.typeOf(portable);
         CoreHeader header = CoreHeader.of(
                 id,
@@ -145,7 +145,8 @@ final class CoreConverter {
     }
 
     /** An ID that is not a UUID moves to a property and is replaced by an alias. */
-    private static @Nullable UUID toUuid(PortableMessage portable, Map<String, @Nullable Object> properties) {
+    private static @Nullable UUID toUuid(
+            Message message, PortableMessage portable, Map<String, @Nullable Object> properties) {
         Object id = portable.get(Property.MESSAGE_ID);
         if (id == null) {
             return null;
@@ -153,7 +154,7 @@ final class CoreConverter {
         if (!MessageIdAliases.isUuid(id)) {
             properties.put(NATIVE_MESSAGE_ID, id);
         }
-        return MessageIdAliases.aliasOf(id, portable.get(Property.REPLY_TO) != null);
+        return MessageIdAliases.aliasOf(id, portable.get(Property.REPLY_TO) != null, message.address());
     }
 
     /** Adds the original ID to a reply that is correlated by an alias, so that a restart or a bridge keeps it. */

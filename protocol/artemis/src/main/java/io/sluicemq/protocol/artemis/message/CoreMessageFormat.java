@@ -79,6 +79,11 @@ public final class CoreMessageFormat extends JmsMessageFormat<CoreHeader> {
     }
 
     @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(CoreHeader header) {
+        return header.properties();
+    }
+
+    @Override
     protected PortableMessage convert(Message message, CoreHeader header, Map<Property, Object> properties) {
         return CoreConverter.toPortable(message, header, properties);
     }

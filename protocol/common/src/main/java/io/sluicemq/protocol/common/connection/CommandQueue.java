@@ -73,12 +73,19 @@ public final class CommandQueue<C> {
             return;
         }
         draining = true;
-        while (canProcess() && !queued.isEmpty()) {
-            handler.process(dequeue());
+        if (!queued.isEmpty()) {
+            connection.turns().run(this::processQueued);
         }
         draining = false;
         connection.inbound().onBatchProcessed();
         connection.continueClose();
+    }
+
+    private void processQueued() {
+        while (canProcess() && !queued.isEmpty()) {
+            handler.process(dequeue());
+            connection.turns().check();
+        }
     }
 
     private boolean canProcess() {

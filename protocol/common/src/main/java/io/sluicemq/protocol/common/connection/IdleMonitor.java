@@ -46,7 +46,7 @@ public final class IdleMonitor {
         wrote = false;
         onRead();
         if (timeoutNanos > 0) {
-            readTimer = loop.schedule(timeoutNanos, this::checkInput);
+            awaitInput();
         }
         if (intervalNanos > 0) {
             writeTimer = loop.schedule(intervalNanos, this::checkOutput);
@@ -72,13 +72,19 @@ public final class IdleMonitor {
         writeTimer.cancel();
     }
 
-    private void checkInput() {
-        long silentNanos = transport.isReading() ? loop.nanoTime() - lastReadNanos : 0;
-        if (silentNanos >= timeoutNanos) {
-            onTimeout.run();
-        } else {
-            readTimer = loop.schedule(timeoutNanos - silentNanos, this::checkInput);
-        }
+    /** The verdict does not use the clock, because the process may have been paused since the sockets were last read. */
+    private void awaitInput() {
+        long since = lastReadNanos;
+        readTimer = loop.scheduleTimeout(Math.max(0, timeoutNanos - (loop.nanoTime() - since)), () -> {
+            if (!transport.isReading()) {
+                onRead();
+            }
+            if (lastReadNanos == since) {
+                onTimeout.run();
+            } else {
+                awaitInput();
+            }
+        });
     }
 
     private void checkOutput() {

@@ -142,7 +142,6 @@ public final class LoginSequence {
     private void succeed(UserPrincipal principal, byte @Nullable [] additionalData, Listener listener) {
         if (user == null) {
             user = principal;
-            connection.transport().authenticated();
         } else if (!user.id().equals(principal.id()) || user.anonymous() != principal.anonymous()) {
             listener.onRefused(new BrokerError.LoginRefused("all sessions of a connection must have the same user"));
             return;
@@ -242,6 +241,10 @@ public final class LoginSequence {
 
     /** Like {@link #connect}, for a caller that has used {@link #route}. */
     public void openSession(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
+        if (connection.transport().chargeTo(spec.virtualHost(), spec.user().name()) instanceof String refusal) {
+            this.<BrokerSession>pausing(connected, _ -> {}, failed).onFailure(new BrokerError.Unavailable(refusal));
+            return;
+        }
         connection.beginCleanup(); // a connection that closes meanwhile still holds its client ID
         Callback<BrokerSession> callback = pausing(
                 connected.andThen(_ -> connection.endCleanup()),

@@ -33,6 +33,7 @@ public final class OutputScheduler {
     private boolean pumping;
     private boolean stopped;
     private boolean held;
+    private boolean yielding;
 
     OutputScheduler(TransportConnection transport) {
         this.transport = transport;
@@ -43,7 +44,7 @@ public final class OutputScheduler {
     }
 
     public boolean isWritable() {
-        return !held && transport.isWritable();
+        return !held && !yielding && transport.isWritable();
     }
 
     /** Schedules a source, which must not already be scheduled. It may run before this method returns. */
@@ -84,6 +85,11 @@ public final class OutputScheduler {
     /** Treats the socket as not writable while a {@link FramedBody} is being sent. */
     void setHeld(boolean value) {
         held = value;
+    }
+
+    /** Treats the socket as not writable while the connection waits for its turn on the event loop. */
+    void setYielding(boolean value) {
+        yielding = value;
     }
 
     void stop() {

@@ -7,6 +7,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -69,6 +70,8 @@ public final class ParkedPublishLimiter {
     /** The producers with parked publishes. */
     private final Set<ParkingProducer> producers = new LinkedHashSet<>(0);
 
+    final ChannelStopPolicy stops = new ChannelStopPolicy(this::updateFlows);
+
     private long bytes;
     /** Whether more than half of the soft limit is used. */
     private boolean nearLimit;
@@ -116,6 +119,15 @@ public final class ParkedPublishLimiter {
     /** Records that a publish has overtaken the parked publishes of its producer. */
     void onOvertaken() {
         shared = true;
+    }
+
+    private void updateFlows() {
+        producers.forEach(each -> each.updateFlow(nearLimit));
+    }
+
+    /** Returns whether a blocked channel that may be part of a pool can be stopped. Near a read pause, all can. */
+    boolean mayStop(ParkingProducer channel) {
+        return stops.mayStop(channel) || bytes > softLimit() - softLimit() / 8;
     }
 
     boolean isExceeded() {
@@ -180,6 +192,10 @@ public final class ParkedPublishLimiter {
     private void onParked(ParkingProducer producer, long addedBytes) {
         long limit = softLimit();
         full = bytes >= limit;
+        if (producer.mayBePooled()) {
+            boolean allowanceEnded = bytes > limit / 2 || connection.session().producers().isDiskAllowanceLow();
+            stops.onParked(producer, bytes, allowanceEnded, producers.size());
+        }
         if (!nearLimit && bytes > limit / 2) {
             nearLimit = true;
             producers.forEach(each -> each.updateFlow(true));
@@ -209,6 +225,7 @@ public final class ParkedPublishLimiter {
     }
 
     private void onUnparked(ParkingProducer producer) {
+        stops.onUnparked(bytes);
         long resumeAt = softLimit() / 2;
         if (bytes <= resumeAt) {
             nearLimit = false;
@@ -224,7 +241,7 @@ public final class ParkedPublishLimiter {
         if (full && hasCapacity()) {
             full = false;
             // A channel whose stop has timed out may now be allowed one more publish.
-            producers.forEach(each -> each.updateFlow(nearLimit));
+            updateFlows();
         }
         if (producer.parkedMessages() == 0) {
             producer.onParkedDrained();
@@ -245,8 +262,13 @@ public final class ParkedPublishLimiter {
         ProducerOperations broker = connection.session().producers();
         if (broker.isResourceAlarmActive()) {
             pauseWhile(() -> bodyBytes > softLimit() - bytes - broker.transactionBytes()
-                    && !broker.canParkOnDisk() && !isShared() && broker.isUnderAlarm(exchange, routingKey, persistent));
+                    && !broker.canParkOnDisk(bodyBytes) && !isShared()
+                    && broker.isUnderAlarm(exchange, routingKey, persistent));
         }
+    }
+
+    public void beforeBody(PublishDestination to, boolean persistent, long bodyBytes) {
+        beforeBody(to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), persistent, bodyBytes);
     }
 
     /** Counts a message that has joined a transaction. Only the commit waits in the broker. */

@@ -27,7 +27,7 @@ public abstract class ParkingProducer extends Producer {
     public enum FlowSupport {
         /** Only a read pause stops the client. */
         NONE,
-        /** The client stops on request. It is not stopped for an address that is only briefly full. */
+        /** The client stops on request. It is not stopped for a briefly full address, or against {@link ChannelStopPolicy}. */
         SIGNAL,
         /** Like {@link #SIGNAL}, but a blocked send fails after 60 s, so one publish is allowed periodically. */
         SIGNAL_WITH_TIMEOUT,
@@ -41,6 +41,8 @@ public abstract class ParkingProducer extends Producer {
     /** Well below the send timeout of Qpid JMS, to allow for pauses in the client. */
     private static final long MAX_STOP_NANOS = TimeUnit.SECONDS.toNanos(25);
 
+    final ChannelStopPolicy.Destinations destinations = new ChannelStopPolicy.Destinations();
+
     private final ProtocolConnection connection;
     private final FlowSupport support;
     private final RecentPublishTargets targets = new RecentPublishTargets();
@@ -52,6 +54,7 @@ public abstract class ParkingProducer extends Producer {
     private boolean throttled;
     private boolean pausedReading;
     private boolean stopped;
+    private int unconfirmedFlowChanges;
     private boolean stopTimedOut;
     private boolean allowOnePublish;
     private Loop.@Nullable Timer stopTimer;
@@ -97,6 +100,19 @@ public abstract class ParkingProducer extends Producer {
         return !stopped;
     }
 
+    /** Call when the client responds to an {@link #onFlowChanged}. */
+    public final void onFlowConfirmed() {
+        unconfirmedFlowChanges = Math.max(0, unconfirmedFlowChanges - 1);
+    }
+
+    final boolean isFlowConfirmed() {
+        return unconfirmedFlowChanges == 0;
+    }
+
+    final boolean mayBePooled() {
+        return support == FlowSupport.SIGNAL;
+    }
+
     protected final boolean supportsFlow() {
         return support != FlowSupport.NONE;
     }
@@ -116,6 +132,9 @@ public abstract class ParkingProducer extends Producer {
             Message message, @Nullable Completion completion, @Nullable TransactionalPublisher transaction) {
         targets.count(message.exchange(), message.routingKey());
         connection.inbound().onPublished();
+        if (mayBePooled()) {
+            connection.parkedPublishes().stops.onPublish(this, message);
+        }
         if (transaction != null) {
             PublishResult result = transaction.publish(message);
             if (!connection.requestsTimeOut()) {
@@ -127,6 +146,7 @@ public abstract class ParkingProducer extends Producer {
         PublishResult result = connection.session().producers().publish(message, completion, this);
         if (!latestParked && parkedMessages() > 0 && result.queueCount() > 0) {
             connection.parkedPublishes().onOvertaken();
+            connection.parkedPublishes().stops.onOvertaken(this);
         }
         return result;
     }
@@ -196,7 +216,8 @@ public abstract class ParkingProducer extends Producer {
                 || support == FlowSupport.CREDIT
                 || parkedBytes() >= BLOCK_THRESHOLD_BYTES
                 || parkedMessages() >= BLOCK_THRESHOLD_MESSAGES;
-        blocked = parkedMessages() > 0 && (blocked || over);
+        blocked = parkedMessages() > 0 && (blocked || over)
+                && (!mayBePooled() || connection.parkedPublishes().mayStop(this));
         allowOnePublish &= blocked;
         signal();
     }
@@ -230,6 +251,7 @@ public abstract class ParkingProducer extends Producer {
             if (stop && support == FlowSupport.SIGNAL_WITH_TIMEOUT) {
                 stopTimer = loop().schedule(MAX_STOP_NANOS, this::onStopTimeout);
             }
+            unconfirmedFlowChanges++;
             onFlowChanged(!stop);
         }
     }

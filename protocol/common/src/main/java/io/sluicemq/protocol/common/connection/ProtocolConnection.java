@@ -54,6 +54,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     private static final int MAX_EXCUSED_WAITS = 4;
 
+    /** The estimated heap of an established TLS session with its ciphers. */
+    private static final int TLS_SESSION_BYTES = 10 << 10;
+
     private final TransportConnection transport;
     private final Loop loop;
     private final ConnectionLogger log;
@@ -63,6 +66,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private final InboundFlowControl inbound;
     private final ParkedPublishLimiter parkedPublishes;
     private final OutputScheduler output;
+    private final ConnectionTurns turns;
     private final DeferredSettlementQueue lateSettlements;
     private final FramedOutput framed;
     private final ConnectionReport report = new ConnectionReport();
@@ -101,10 +105,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.inbound = new InboundFlowControl(this, pauses);
         this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
         this.output = new OutputScheduler(transport);
+        this.turns = new ConnectionTurns(this);
         this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
         this.handshakeDeadline = loop.nanoTime() + limits.handshakeTimeout().toNanos();
-        this.timeout = loop.schedule(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
+        this.timeout = loop.scheduleTimeout(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
 
     // ---- implemented by the protocol
@@ -184,13 +189,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return () -> {
             if (phase == Phase.HANDSHAKE) {
                 handshakeDeadline = loop.nanoTime() + remaining;
-                timeout = loop.schedule(remaining, this::onHandshakeTimeout);
+                timeout = loop.scheduleTimeout(remaining, this::onHandshakeTimeout);
             }
         };
     }
 
     protected void onHandshakeTimeout() {
-        if (mayLogInLater() && transport.deferLogin()) {
+        if (mayLogInLater()) {
             loginDeferred = true;
             return;
         }
@@ -240,6 +245,10 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return output;
     }
 
+    public final ConnectionTurns turns() {
+        return turns;
+    }
+
     public final ConnectionReport report() {
         return report;
     }
@@ -287,10 +296,12 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             connected.close(Callback.always(() -> {}));
             return false;
         }
-        if (loginDeferred) {
-            transport.authenticated();
+        transport.authenticated();
+        if (transport.entryPoint().tls()) {
+            connected.connectionMemory().adjust(TLS_SESSION_BYTES);
         }
         session = connected;
+        turns.open(connected.loopTime());
         timeout.cancel();
         phase = Phase.RUNNING;
         log.onOpened();
@@ -328,7 +339,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void input(ByteBuf in) {
         idle.onRead();
-        transport.onCommandsRead(canRead() ? decode(in) : 0);
+        turns.run(() -> transport.onCommandsRead(canRead() ? decode(in) : 0));
         if (phase == Phase.CLOSED) {
             in.skipBytes(in.readableBytes());
         }
@@ -354,7 +365,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
     }
 
+    /** Returns whether the next frame may be processed. It pauses reading if the connection has used up its turn. */
     public final boolean canRead() {
+        turns.check();
         return !pauses.any() && phase != Phase.CLOSED;
     }
 
@@ -377,12 +390,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     @Override
     public final void onYield(boolean yielding) {
-        if (yielding) {
-            pauses.add(WaitReason.YIELDING);
-        } else {
-            pauses.remove(WaitReason.YIELDING);
-            resumeChannels();
-        }
+        turns.onMatchingWaitChanged(yielding);
     }
 
     protected void resumeChannels() {
@@ -494,7 +502,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void awaitCloseResponse() {
         if (phase != Phase.CLOSED) {
             enter(Phase.CLOSING_BY_BROKER);
-            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
             pauses.end(true);
             parkedPublishes.end();
             release();
@@ -550,7 +558,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
     public final void continueClose() {
         if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()
-                && !pauses.has(WaitReason.JOURNAL_CAPACITY)) {
+                && !pauses.has(WaitReason.JOURNAL_CAPACITY) && !pauses.has(WaitReason.YIELDING)) {
             release();
         }
     }
@@ -566,7 +574,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     public final void close() {
         markClosed();
         if (framed.isHeld()) {
-            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
         } else {
             transport.close();
         }
@@ -579,7 +587,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         markClosed();
         if (framed.isHeld()) {
             successor = next;
-            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+            timeout = loop.scheduleTimeout(limits.closeTimeout().toNanos(), this::onCloseTimeout);
         } else {
             next.run();
         }

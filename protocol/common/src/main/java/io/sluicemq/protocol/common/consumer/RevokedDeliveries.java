@@ -8,7 +8,8 @@ import java.util.TreeMap;
  * The deliveries revoked by a timeout or by the end of their consumer link. The client may still acknowledge them,
  * and a transaction that does so must not commit.
  *
- * <p>Invariant: ranges neither overlap nor touch. Beyond {@link #MAX_RANGES}, the lowest range is evicted.
+ * <p>Invariant: ranges neither overlap nor touch. Beyond {@link #MAX_RANGES}, the lowest two are merged, so a
+ * transaction may fail needlessly, but never commits a revoked delivery.
  */
 @LoopOwned
 public final class RevokedDeliveries {
@@ -35,7 +36,7 @@ public final class RevokedDeliveries {
         Long last = ranges.remove(number + 1);
         ranges.put(first, last == null ? number : last);
         if (ranges.size() > MAX_RANGES) {
-            ranges.pollFirstEntry();
+            ranges.put(ranges.pollFirstEntry().getKey(), ranges.pollFirstEntry().getValue());
         }
     }
 

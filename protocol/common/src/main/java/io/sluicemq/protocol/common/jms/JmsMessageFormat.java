@@ -10,6 +10,7 @@ import io.sluicemq.protocol.common.conversion.BodyPreview;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,12 +35,20 @@ public abstract class JmsMessageFormat<H> implements MessageFormat, BodyCodec {
     /** Returns an application header as a portable or AMQP 0-9-1 value, or null. */
     protected abstract @Nullable Object applicationHeader(H header, String name);
 
+    /** Returns the {@link #applicationHeader} of every name. */
+    protected abstract Map<String, @Nullable Object> allApplicationHeaders(H header);
+
     /** Completes the conversion. {@code properties} is a mutable map of each {@link #field} that is set. */
     protected abstract PortableMessage convert(Message message, H header, Map<Property, Object> properties);
 
     @Override
     public final @Nullable Object selectorValue(Message message, String identifier) {
-        return SelectorFields.get(this, message, identifier);
+        return new SelectorFields<>(this, message).get(identifier);
+    }
+
+    @Override
+    public final Function<String, @Nullable Object> selectorValues(Message message) {
+        return new SelectorFields<>(this, message)::get;
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.common.jms;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.base.Bound;
 import io.sluicemq.base.RecentTextCache;
 import java.util.UUID;
 import java.util.regex.Matcher;
@@ -25,7 +26,7 @@ public final class MessageIdAliases {
     private static final long VARIANT = 1L << 63;
 
     /** The JMSMessageID for each alias, and the start of the IDs for each alias with the sequence number 0. */
-    private static final RecentTextCache<UUID> ORIGINALS = new RecentTextCache<>(2 << 20);
+    private static final RecentTextCache<UUID> ORIGINALS = new RecentTextCache<>(2 << 20, Bound.MESSAGE_ID_ALIASES);
 
     private MessageIdAliases() {}
 
@@ -38,8 +39,9 @@ public final class MessageIdAliases {
      * Returns the UUID for an ID. It is the same on every broker.
      *
      * @param request whether the message has a reply-to; without one, only a numbered ID is remembered
+     * @param address the address of the message, to which the entry is charged
      */
-    public static UUID aliasOf(Object id, boolean request) {
+    public static UUID aliasOf(Object id, boolean request, String address) {
         String text = String.valueOf(JmsMessageIds.messageId(id));
         Matcher exact = UUID_ID.matcher(id.toString());
         boolean isUuid = exact.matches();
@@ -47,19 +49,19 @@ public final class MessageIdAliases {
         Matcher numbered = NUMBERED_ID.matcher(text);
         if (!isUuid && fits && numbered.matches()) {
             long producer = UUID.nameUUIDFromBytes(numbered.group(1).getBytes(UTF_8)).getMostSignificantBits();
-            ORIGINALS.put(timeBased(producer, 0), numbered.group(1));
+            ORIGINALS.put(address, timeBased(producer, 0), numbered.group(1));
             return timeBased(producer, Long.parseLong(numbered.group(2)));
         }
         UUID alias = isUuid ? UUID.fromString(exact.group(2)) : UUID.nameUUIDFromBytes(text.getBytes(UTF_8));
         if (request && fits && !text.equals("ID:" + timeBased(alias))) {
-            ORIGINALS.put(timeBased(alias), text);
+            ORIGINALS.put(address, timeBased(alias), text);
         }
         return alias;
     }
 
     /** Returns whether a Core client shows the alias of a JMSMessageID as this text. */
     public static boolean isAlias(Object text, String messageId) {
-        return text.equals("ID:" + timeBased(aliasOf(JmsMessageIds.parse(messageId), false)));
+        return text.equals("ID:" + timeBased(aliasOf(JmsMessageIds.parse(messageId), false, "")));
     }
 
     /** The Core clients overwrite the version and the variant of each UUID that they receive. */

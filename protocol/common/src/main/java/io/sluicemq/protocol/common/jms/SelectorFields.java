@@ -13,18 +13,33 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import java.math.BigDecimal;
 import java.time.Instant;
+import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /** The one table of selector identifiers (Jakarta Messaging §3.8.1.1). Any other name is an application header. */
-final class SelectorFields {
+final class SelectorFields<H> {
 
-    private SelectorFields() {}
+    /** A lookup searches the encoded header, so it is cheaper to decode all of it for more names than this. */
+    private static final int MAX_SEARCHES = 8;
+
+    private final JmsMessageFormat<H> format;
+    private final Message message;
+    private final H header;
+
+    private int searches;
+    private @Nullable Map<String, @Nullable Object> decoded;
+
+    SelectorFields(JmsMessageFormat<H> format, Message message) {
+        this.format = format;
+        this.message = message;
+        this.header = format.view(message.header());
+    }
 
     /** Implements {@link MessageFormat#selectorValue}. */
-    static <H> @Nullable Object get(JmsMessageFormat<H> format, Message message, String identifier) {
-        H header = format.view(message.header());
+    @Nullable
+    Object get(String identifier) {
         return switch (identifier) {
             case "JMSMessageID" -> JmsMessageIds.messageId(format.field(header, Property.MESSAGE_ID));
             case "JMSCorrelationID" -> JmsMessageIds.correlationId(format.field(header, Property.CORRELATION_ID));
@@ -37,15 +52,22 @@ final class SelectorFields {
             case JmsRules.USER_ID, JmsRules.VALIDATED_USER -> JmsRules.userName(format.field(header, Property.USER_ID));
             case JmsRules.GROUP_ID -> format.field(header, Property.GROUP_ID) instanceof String group
                     ? group
-                    : comparable(format.applicationHeader(header, identifier));
+                    : applicationHeader(identifier);
             // Values of 2^31 and above wrap to negative, as in the JMS clients.
             case JmsRules.GROUP_SEQUENCE -> format.field(header, Property.GROUP_SEQUENCE) instanceof UnsignedInteger n
                     ? (Object) (int) n.value()
-                    : comparable(format.applicationHeader(header, identifier));
+                    : applicationHeader(identifier);
             case "AMQAddress" -> address(message);
             case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
-            default -> comparable(format.applicationHeader(header, identifier));
+            default -> applicationHeader(identifier);
         };
+    }
+
+    private @Nullable Object applicationHeader(String name) {
+        if (searches++ == MAX_SEARCHES) {
+            decoded = format.allApplicationHeaders(header);
+        }
+        return comparable(decoded == null ? format.applicationHeader(header, name) : decoded.get(name));
     }
 
     /**

@@ -41,12 +41,13 @@ class RevokedDeliveriesTest {
     }
 
     @Test
-    void shouldEvictLowestRangeAtLimit() {
+    void shouldMergeTheLowestRangesAtLimit() {
         for (long i = 0; i <= RevokedDeliveries.MAX_RANGES; i++) {
             taken.add(2 * i);
         }
         assertThat(taken.bytes()).isEqualTo(RevokedDeliveries.MAX_RANGES * RevokedDeliveries.RANGE_BYTES);
-        assertThat(taken.intersects(0, 1)).isFalse();
+        assertThat(taken.intersects(0, 0)).isTrue();
+        assertThat(taken.intersects(3, 3)).isFalse();
         assertThat(taken.intersects(2, 2)).isTrue();
         assertThat(taken.intersects(2 * RevokedDeliveries.MAX_RANGES, 2 * RevokedDeliveries.MAX_RANGES)).isTrue();
     }

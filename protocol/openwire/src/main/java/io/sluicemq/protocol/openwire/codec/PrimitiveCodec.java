@@ -59,7 +59,11 @@ public final class PrimitiveCodec {
     private Map<String, @Nullable Object> readMap(int depth) {
         Map<String, @Nullable Object> map = new LinkedHashMap<>();
         for (int left = in.int32(); left > 0; left--) {
-            map.put(in.utf(in.uint16()), read(depth + 1));
+            String name = in.utf(in.uint16());
+            Object decoded = read(depth + 1);
+            if (!map.containsKey(name)) { // a lookup also finds the first of several
+                map.put(name, decoded);
+            }
         }
         return map;
     }

@@ -78,6 +78,11 @@ public final class OpenWireMessageFormat extends JmsMessageFormat<OpenWireHeader
     }
 
     @Override
+    protected Map<String, @Nullable Object> allApplicationHeaders(OpenWireHeader header) {
+        return header.properties();
+    }
+
+    @Override
     protected PortableMessage convert(Message message, OpenWireHeader header, Map<Property, Object> properties) {
         return OpenWireConverter.toPortable(message, header, properties);
     }

@@ -1,0 +1,248 @@
+package io.sluicemq.base;
+
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Shares the time of one event loop among users. It measures what their connections use, so it also covers work whose
+ * cost nobody has estimated. Once a user has used its quantum of an iteration, its connections wait for later ones,
+ * those that have used the least first. Unused time is lost, so nothing is reserved, and the loop never idles.
+ */
+@LoopOwned
+public final class LoopTimeScheduler {
+    static final long QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
+    /** A user that is alone on the loop delays only logins and the queues of others. */
+    static final long LONE_QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+
+    /** The assumed time of a connection that has yielded before it could work. */
+    private static final long MIN_TURN_NANOS = TimeUnit.MICROSECONDS.toNanos(50);
+
+    private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** Fewer yields in a period may be due to pauses of the process. */
+    private static final int MIN_REPORTED_YIELDS = 8;
+
+    private static final int MAX_REPORTED_USERS = 16;
+
+    /** @param users the largest, with their nanoseconds per second */
+    private record Period(long endNanos, long usedNanos, long yields, List<HolderUsage> users) {}
+
+    private final Loop loop;
+    private final Map<Holder, Account> accounts = new HashMap<>();
+    private final SnapshotRef<Period> period;
+    private @Nullable Meter running;
+    private long sinceNanos;
+    private long yields;
+
+    public LoopTimeScheduler(Loop loop) {
+        this.loop = loop;
+        this.period = new SnapshotRef<>(new Period(loop.nanoTime(), 0, 0, List.of()));
+    }
+
+    /** Returns the meter for a new connection of a user, which the caller closes. */
+    public Meter open(Holder user) {
+        Account account = accounts.computeIfAbsent(user, Account::new);
+        account.connections++;
+        return new Meter(account);
+    }
+
+    /** Returns the user that has used the most time recently, or null if the loop has no connections. */
+    public @Nullable Holder largestHolder() {
+        List<HolderUsage> recent = recentPeriod().users;
+        return recent.isEmpty()
+                ? accounts.values().stream().max(Comparator.comparingLong(each -> each.periodNanos))
+                        .map(each -> each.user).orElse(null)
+                : recent.getFirst().holder();
+    }
+
+    private long quantumNanos() {
+        return accounts.size() > 1 ? QUANTUM_NANOS : LONE_QUANTUM_NANOS;
+    }
+
+    private void switchTo(@Nullable Meter next) {
+        long now = loop.nanoTime();
+        if (running != null) {
+            running.charge(now - sinceNanos);
+        }
+        running = next;
+        sinceNanos = now;
+        if (now - period.get().endNanos >= PERIOD_NANOS) {
+            endPeriod(now);
+        }
+    }
+
+    private void endPeriod(long now) {
+        double scale = (double) PERIOD_NANOS / (now - period.get().endNanos);
+        List<HolderUsage> users = new ArrayList<>();
+        for (Account account : accounts.values()) {
+            long used = (long) (account.periodNanos * scale);
+            if (used > 0) {
+                boolean limited =
+                        accounts.size() > 1 && account.periodYields >= MIN_REPORTED_YIELDS && used > PERIOD_NANOS / 4;
+                users.add(new HolderUsage(account.user, used, used, limited));
+            }
+            account.periodNanos = 0;
+            account.periodYields = 0;
+        }
+        period.publish(new Period(now, users.stream().mapToLong(HolderUsage::used).sum(), yields,
+                largestFirst(users.stream()).limit(MAX_REPORTED_USERS).toList()));
+    }
+
+    private static Stream<HolderUsage> largestFirst(Stream<HolderUsage> holders) {
+        return holders.sorted(Comparator.comparingLong(HolderUsage::used).reversed());
+    }
+
+    /** An idle loop does not end its periods. */
+    private Period recentPeriod() {
+        Period last = period.get();
+        return loop.nanoTime() - last.endNanos < 2 * PERIOD_NANOS ? last : new Period(0, 0, last.yields, List.of());
+    }
+
+    /** Returns the usage of all loops during the last second. May be called on any thread. */
+    public static ResourceUsage usageOf(List<LoopTimeScheduler> loops) {
+        List<Period> periods = loops.stream().map(LoopTimeScheduler::recentPeriod).toList();
+        long capacity = loops.size() * PERIOD_NANOS;
+        long used = periods.stream().mapToLong(Period::usedNanos).sum();
+        Map<Holder, Long> byHolder = new HashMap<>();
+        Set<Holder> limited = new HashSet<>();
+        periods.stream().flatMap(each -> each.users.stream()).forEach(user -> {
+            for (Holder holder = user.holder(); holder != null; holder = holder.parent()) {
+                byHolder.merge(holder, user.used(), Long::sum);
+            }
+            if (user.limited()) {
+                limited.add(user.holder());
+            }
+        });
+        Stream<HolderUsage> holders = byHolder.entrySet().stream().map(each -> {
+            boolean atLimit = limited.contains(each.getKey());
+            return new HolderUsage(
+                    each.getKey(), each.getValue(), each.getValue() + (atLimit ? 0 : capacity - used), atLimit);
+        });
+        return new ResourceUsage(Resource.EVENT_LOOP_TIME, capacity, used,
+                periods.stream().mapToLong(Period::yields).sum(), largestFirst(holders).toList());
+    }
+
+    private record Waiter(long virtualNanos, long sequence, Meter meter, Runnable resume) {}
+
+    private final class Account {
+        final Holder user;
+        final PriorityQueue<Waiter> waiting =
+                new PriorityQueue<>(1,
+                        Comparator.comparingLong(Waiter::virtualNanos).thenComparingLong(Waiter::sequence));
+        int connections;
+        long usedNanos;
+        long periodNanos;
+        int periodYields;
+        /** The time of the connection that was resumed first in the latest iteration, as in fair queuing. */
+        long virtualNanos;
+        boolean renewalScheduled;
+
+        Account(Holder user) {
+            this.user = user;
+        }
+
+        void scheduleRenewal() {
+            if (!renewalScheduled) {
+                renewalScheduled = true;
+                loop.atIterationEnd(this::renew);
+            }
+        }
+
+        private void renew() {
+            renewalScheduled = false;
+            usedNanos = 0;
+            if (waiting.peek() instanceof Waiter first) {
+                virtualNanos = Math.max(virtualNanos, first.virtualNanos);
+                first.meter.guaranteedNanos = QUANTUM_NANOS / 4;
+                List<Waiter> due = new ArrayList<>();
+                for (long expected = 0; expected < quantumNanos() && !waiting.isEmpty();) {
+                    due.add(waiting.remove());
+                    expected += Math.max(MIN_TURN_NANOS, due.getLast().meter.lastNanos);
+                }
+                if (!waiting.isEmpty()) {
+                    scheduleRenewal();
+                }
+                due.forEach(each -> loop.execute(each.resume));
+            }
+        }
+    }
+
+    /** Measures the time of one connection. */
+    public final class Meter {
+        private final Account account;
+        private long virtualNanos;
+        private long lastNanos;
+        /** How long it may work even if others have used up the quantum, so that a waiting connection cannot starve. */
+        private long guaranteedNanos;
+
+        private Meter(Account account) {
+            this.account = account;
+        }
+
+        /** Charges the loop's time to this connection from now on. Pass the result to {@link #stop}. */
+        public @Nullable Meter start() {
+            Meter outer = running;
+            switchTo(this);
+            return outer;
+        }
+
+        public void stop(@Nullable Meter outer) {
+            switchTo(outer);
+        }
+
+        private void charge(long nanos) {
+            lastNanos = nanos;
+            guaranteedNanos -= nanos;
+            // The upper bound forgives the time that a connection has used while no other was waiting.
+            virtualNanos =
+                    Math.clamp(virtualNanos, account.virtualNanos, account.virtualNanos + LONE_QUANTUM_NANOS) + nanos;
+            account.periodNanos += nanos;
+            account.usedNanos += nanos;
+            if (account.usedNanos > QUANTUM_NANOS / 4) {
+                account.scheduleRenewal();
+            }
+        }
+
+        /** Returns whether the meter runs and the quantum is used up. The connection must then {@link #awaitTurn}. */
+        public boolean mustYield() {
+            if (running != this) {
+                return false;
+            }
+            long nanos = loop.nanoTime() - sinceNanos;
+            return account.usedNanos + nanos > quantumNanos() && nanos >= guaranteedNanos;
+        }
+
+        /** Runs the task in a later iteration. */
+        public void awaitTurn(Runnable resume) {
+            countYield();
+            long position = Math.max(virtualNanos, account.virtualNanos) + loop.nanoTime() - sinceNanos;
+            account.waiting.add(new Waiter(position, yields, this, resume));
+            account.scheduleRenewal();
+        }
+
+        /** Records a wait, which may also be one for the {@link WorkScheduler}. */
+        public void countYield() {
+            yields++;
+            account.periodYields++;
+        }
+
+        /** Call once. */
+        public void close() {
+            if (--account.connections == 0) {
+                accounts.remove(account.user);
+            }
+        }
+    }
+}

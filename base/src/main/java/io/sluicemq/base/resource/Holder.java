@@ -1,0 +1,67 @@
+package io.sluicemq.base.resource;
+
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The party to which a resource is charged. Usage also counts for all parents, so
+ * {@code virtualHost("/").user("ann").address("orders")} charges the address, the user and the virtual host.
+ *
+ * <p>A client can create any number of addresses and connections, so they belong below a user or a source address.
+ */
+public record Holder(@Nullable Holder parent, Kind kind, String name) {
+
+    public enum Kind {
+        VIRTUAL_HOST, SOURCE_ADDRESS, USER, ADDRESS, CONNECTION;
+
+        /** Returns a noun, such as {@code virtual host}. */
+        public String label() {
+            return name().toLowerCase(Locale.ROOT).replace('_', ' ');
+        }
+    }
+
+    public static Holder virtualHost(String name) {
+        return new Holder(null, Kind.VIRTUAL_HOST, name);
+    }
+
+    /** Returns the holder for clients that have not logged in; {@code address} has no port. */
+    public static Holder source(String address) {
+        return new Holder(null, Kind.SOURCE_ADDRESS, address);
+    }
+
+    /** The empty name stands for usage whose user is unknown, or that the broker itself causes. */
+    public Holder user(String user) {
+        return new Holder(this, Kind.USER, user);
+    }
+
+    /** Returns the holder for a queue or topic. */
+    public Holder address(String address) {
+        return new Holder(this, Kind.ADDRESS, address);
+    }
+
+    public Holder connection(String connection) {
+        return new Holder(this, Kind.CONNECTION, connection);
+    }
+
+    /** Returns the name of this holder or of its parent of that kind, or null if there is none. */
+    public @Nullable String nameOf(Kind wanted) {
+        if (kind == wanted) {
+            return name;
+        }
+        return parent == null ? null : parent.nameOf(wanted);
+    }
+
+    /** Returns a noun phrase, such as {@code address 'orders' of user 'ann' in virtual host '/'}. */
+    @Override
+    public String toString() {
+        String own = kind == Kind.USER && name.isEmpty() ? "the broker" : kind.label() + " '" + name + "'";
+        if (parent == null) {
+            return own;
+        }
+        return own + switch (parent.kind) {
+            case VIRTUAL_HOST -> " in ";
+            case SOURCE_ADDRESS -> " at ";
+            case USER, ADDRESS, CONNECTION -> " of ";
+        } + parent;
+    }
+}

@@ -1,0 +1,62 @@
+package io.sluicemq.base.resource;
+
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Divides a resource among its holders. It is the dynamic threshold of shared-memory switches (Choudhury and Hahne,
+ * 1998), applied at each level of a {@link Holder}.
+ *
+ * <p>A holder may use what its siblings have left of their parent's limit, except for a reserve: an eighth for a user or
+ * a source address, and otherwise a sixteenth. A lone virtual host therefore reaches 93% of the capacity, its lone user
+ * 82%, and that user's lone address 76%. Limits fall as the others grow, so the largest holders stop first.
+ *
+ * <p>A small holder, which has less than 1/32 of the capacity that the others have left, may also grow while its parent
+ * is at its limit. It stops at the parent's ceiling, which is the limit that results if the virtual host leaves only
+ * 1/64. Any number of small addresses of one user therefore reach 86% together.
+ */
+public final class SharingRule {
+
+    private static final int USER_RESERVE_DIVISOR = 8;
+    private static final int RESERVE_DIVISOR = 16;
+    private static final int CEILING_RESERVE_DIVISOR = 64;
+    private static final int SMALL_HOLDER_DIVISOR = 32;
+
+    /** How much a holder can grow until its limit and until its ceiling. Negative if it exceeds them. */
+    private record Headroom(long toLimit, long toCeiling) {}
+
+    private SharingRule() {}
+
+    /**
+     * Returns how much a holder can still acquire, which is negative if it exceeds its limit. A release of any holder
+     * raises the result by at most the released amount.
+     *
+     * @param free the capacity minus the usage of all holders
+     * @param usage returns the usage of the holder and of each of its parents
+     */
+    public static long headroom(Holder holder, long free, ToLongFunction<Holder> usage) {
+        return headroomOf(holder, free, usage).toLimit;
+    }
+
+    private static Headroom headroomOf(@Nullable Holder holder, long free, ToLongFunction<Holder> usage) {
+        if (holder == null) {
+            return new Headroom(free, free);
+        }
+        Headroom parent = headroomOf(holder.parent(), free, usage);
+        long used = usage.applyAsLong(holder);
+        int divisor = switch (holder.kind()) {
+            case USER, SOURCE_ADDRESS -> USER_RESERVE_DIVISOR;
+            case VIRTUAL_HOST, ADDRESS, CONNECTION -> RESERVE_DIVISOR;
+        };
+        long ceiling = withoutReserve(used + parent.toCeiling,
+                holder.parent() == null ? CEILING_RESERVE_DIVISOR : divisor);
+        long small = Math.min(Math.ceilDiv(used + free, SMALL_HOLDER_DIVISOR), ceiling);
+        long limit = Math.max(withoutReserve(used + parent.toLimit, divisor), small);
+        return new Headroom(limit - used, ceiling - used);
+    }
+
+    /** The reserve is rounded up, so the last unit goes to a holder that has none. */
+    private static long withoutReserve(long available, int divisor) {
+        return available <= 0 ? 0 : Math.max(1, available - Math.ceilDiv(available, divisor));
+    }
+}

@@ -1,0 +1,111 @@
+package io.sluicemq.base.resource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class ConnectionTableTest {
+
+    private static final Duration GRACE = Duration.ofSeconds(2);
+
+    private long now;
+    private int wakeUps;
+    private final Runnable onAvailable = () -> wakeUps++;
+    private final ConnectionTable table = new ConnectionTable(Resource.HTTP_CONNECTIONS, 1000, 4, GRACE, () -> now);
+    private final List<ConnectionTable.Entry> evicted = new ArrayList<>();
+
+    private ConnectionTable.Entry admit(String address) {
+        ConnectionTable.Entry entry = table.admitOrWait(address, 1, () -> true, onAvailable);
+        if (entry != null) {
+            entry.awaitClient(() -> evicted.add(entry));
+        }
+        return entry;
+    }
+
+    private List<ConnectionTable.Entry> fill() {
+        return List.of(admit("small"), admit("large"), admit("large"), admit("large"));
+    }
+
+    @Test
+    void shouldEvictTheOldestIdleConnectionOfTheLargestHolder() {
+        var entries = fill();
+        entries.get(1).awaitBroker();
+        now += GRACE.toNanos() - 1;
+        assertThat(admit("large")).isNull();
+        assertThat(evicted).isEmpty();
+
+        now++;
+        assertThat(admit("large")).isNull();
+        assertThat(admit("large")).isNull();
+        assertThat(evicted).containsExactly(entries.get(2));
+        entries.get(2).remove(false);
+        assertThat(wakeUps).isOne();
+        assertThat(admit("large")).isNotNull();
+    }
+
+    @Test
+    void shouldEvictNothingWhileTheClientsOfTheLargestHolderLogIn() {
+        var entries = fill();
+        now += GRACE.toNanos();
+        entries.get(3).remove(true);
+        admit("large");
+
+        assertThat(admit("large")).isNull();
+        assertThat(evicted).isEmpty();
+    }
+
+    @Test
+    void shouldEvictAConnectionSoonerIfALaterOneHasLoggedIn() {
+        var overtaken = admit("large");
+        now++;
+        admit("large").remove(true);
+        for (int i = 0; i < 3; i++) {
+            admit("large");
+        }
+        now += GRACE.toNanos() / 4;
+        assertThat(admit("large")).isNull();
+        overtaken.remove(false);
+        admit("large");
+
+        assertThat(admit("large")).isNull();
+        assertThat(evicted).containsExactly(overtaken);
+    }
+
+    @Test
+    void shouldCancelTheEvictionOfAConnectionThatContinues() {
+        var entries = fill();
+        now += GRACE.toNanos();
+        admit("new");
+        entries.get(1).awaitBroker();
+        admit("new");
+
+        assertThat(entries).filteredOn(ConnectionTable.Entry::isEvicted).containsExactly(entries.get(2));
+    }
+
+    @Test
+    void shouldShortenTheGracePeriodOfAFlood() {
+        fill();
+        for (int i = 0; i < 40; i++) {
+            now += i < 16 ? GRACE.toNanos() : GRACE.toNanos() / 8;
+            assertThat(admit("large")).isNull();
+            evicted.removeFirst().remove(false);
+            assertThat(admit("large")).isNotNull();
+        }
+    }
+
+    @Test
+    void shouldReleaseWhatAConnectionHasGrownToUnderItsLastAddress() {
+        var entry = admit("proxy");
+        assertThat(entry.grow(999)).isTrue();
+        assertThat(entry.grow(1)).isFalse();
+        entry.moveTo("client");
+        assertThat(table.usage().holders()).extracting(each -> each.holder().name()).containsExactly("client");
+
+        entry.remove(false);
+        entry.remove(false);
+        assertThat(table.usage().used()).isZero();
+    }
+}

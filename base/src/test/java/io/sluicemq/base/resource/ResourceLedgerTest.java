@@ -1,0 +1,108 @@
+package io.sluicemq.base.resource;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class ResourceLedgerTest {
+
+    private final ResourceLedger ledger = new ResourceLedger(Resource.DISK, 100_000);
+    private final Share host = ledger.share(Holder.virtualHost("/"));
+    private final Share otherHost = ledger.share(Holder.virtualHost("other"));
+    private final Share ann = host.user("ann");
+
+    private static long fill(Share share) {
+        assertThat(share.tryAcquire(share.headroom())).isTrue();
+        assertThat(share.tryAcquire(1)).isFalse();
+        return share.used();
+    }
+
+    @Test
+    void shouldGiveLoneHolderThreeQuartersAndKeepReserveAtEachLevel() {
+        assertThat(fill(ann.address("a"))).isBetween(75_000L, 77_000L);
+
+        assertThat(ann.address("b").limit()).isGreaterThan(4_000);
+        assertThat(host.user("bob").address("c").limit()).isGreaterThan(13_000);
+        assertThat(otherHost.user("ann").address("a").limit()).isGreaterThan(17_000);
+    }
+
+    @Test
+    void shouldStopManySmallHoldersOfOneUserTogether() {
+        int count = 0;
+        while (ann.address("a" + count).tryAcquire(10)) {
+            count++;
+        }
+
+        assertThat(ann.used()).isBetween(86_000L, 87_000L);
+        assertThat(host.user("bob").address("c").limit()).isGreaterThan(6_000);
+        assertThat(ledger.usage().holders()).hasSize(7).filteredOn(HolderUsage::limited)
+                .extracting(HolderUsage::holder).startsWith(ann.holder());
+    }
+
+    @Test
+    void shouldAdmitSmallHolderBesideSeveralLargeOnes() {
+        for (int i = 0; i < 6; i++) {
+            fill(ann.address("a" + i));
+        }
+        assertThat(ann.address("small").limit()).isGreaterThan(400);
+
+        for (int i = 0; i < 20; i++) {
+            fill(host.user("user" + i));
+        }
+        assertThat(host.headroom()).isNegative();
+        assertThat(host.user("small").limit()).isGreaterThan(100);
+        assertThat(otherHost.limit()).isGreaterThan(3_000);
+    }
+
+    @Test
+    void shouldKeepLastUnitForHolderWithoutUsage() {
+        ledger.capacity(4);
+
+        assertThat(fill(ledger.share(Holder.source("192.0.2.1")))).isEqualTo(3);
+        assertThat(fill(ledger.share(Holder.source("192.0.2.2")))).isEqualTo(1);
+    }
+
+    @Test
+    void shouldReportDeniedHolderUntilItsRequestFits() {
+        ann.acquire(80_000);
+        assertThat(ann.tryAcquire(5_000)).isFalse();
+        assertThat(ledger.usage().holders()).filteredOn(HolderUsage::limited).singleElement()
+                .extracting(HolderUsage::holder).hasToString("user 'ann' in virtual host '/'");
+
+        ann.release(5_000);
+        assertThat(ledger.usage().holders()).noneMatch(HolderUsage::limited);
+        ann.release(75_000);
+        assertThat(ledger.usage().holders()).isEmpty();
+    }
+
+    @Test
+    void shouldWakeEachWaiterExactlyWhenItsRequestFits() {
+        Random random = new Random(1);
+        List<Share> shares = new ArrayList<>();
+        for (int i = 0; i < 18; i++) {
+            shares.add((i % 2 == 0 ? host : otherHost).user("u" + i % 3).address("a" + i));
+        }
+        Map<Share, Long> waiting = new HashMap<>();
+        for (int step = 0; step < 10_000; step++) {
+            Share share = shares.get(random.nextInt(shares.size()));
+            long amount = 1 + random.nextInt(1 << random.nextInt(16));
+            if (step % 100 == 0) {
+                ledger.capacity(ledger.used() + random.nextInt(20_000));
+            } else if (random.nextInt(3) == 0) {
+                share.release(Math.min(amount, share.used()));
+            } else if (!waiting.containsKey(share) && !share.acquireOrWait(amount,
+                    () -> assertThat(waiting.remove(share)).isLessThanOrEqualTo(share.headroom()))) {
+                waiting.put(share, amount);
+            }
+            assertThat(waiting.entrySet()).noneMatch(each -> each.getValue() <= each.getKey().headroom());
+            assertThat(ledger.used()).isLessThanOrEqualTo(ledger.capacity());
+        }
+        assertThat(ledger.usage().denials()).isGreaterThan(100);
+    }
+}

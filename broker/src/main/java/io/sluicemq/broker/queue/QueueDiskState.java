@@ -1,0 +1,66 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.base.SnapshotRef;
+
+/** What a queue has in the journal, and whether it may add more. The queue's loop writes it, and any loop may read it. */
+public final class QueueDiskState {
+
+    private static final int PERSISTENT = 1;
+    private static final int TRANSIENT = 2;
+    private static final int LIMITED = 4;
+    private static final int USER_LIMITED = 8;
+
+    private final SnapshotRef<Integer> flags = new SnapshotRef<>(0);
+
+    private boolean has(int flag) {
+        return (flags.get() & flag) != 0;
+    }
+
+    private boolean set(int flag, boolean value) {
+        boolean changes = has(flag) != value;
+        if (changes) {
+            flags.publish(flags.get() ^ flag);
+        }
+        return changes;
+    }
+
+    /** Records that a persistent message is in the journal, or that a transient one is there or needs to be. */
+    public void onStored(boolean persistent) {
+        set(persistent ? PERSISTENT : TRANSIENT, true);
+    }
+
+    /** Returns whether {@link #blocks} has changed. */
+    public boolean onEmpty() {
+        set(PERSISTENT, false);
+        return set(TRANSIENT, false) && isLimited();
+    }
+
+    public boolean storesPersistent() {
+        return has(PERSISTENT);
+    }
+
+    public boolean storesTransient() {
+        return has(TRANSIENT);
+    }
+
+    /** Returns whether the state has changed. */
+    public boolean limit(boolean limited, boolean userLimited) {
+        boolean changed = set(LIMITED, limited);
+        return set(USER_LIMITED, userLimited) || changed;
+    }
+
+    /** Whether the queue has reached its share of the disk. */
+    public boolean isLimited() {
+        return has(LIMITED);
+    }
+
+    /** Whether even an empty queue of the same user would be limited. */
+    public boolean isUserLimited() {
+        return has(USER_LIMITED);
+    }
+
+    /** Whether a message must wait. One that needs no record passes until the queue has begun to page out. */
+    public boolean blocks(boolean journaled) {
+        return isLimited() && (journaled || storesTransient());
+    }
+}

@@ -1,0 +1,36 @@
+package io.sluicemq.broker.queue.index;
+
+/**
+ * One message in an {@link IndexBlock}.
+ *
+ * @param sequence its sequence number in its priority level or, if it is scheduled, its order of arrival
+ * @param location a journal position, optionally flagged {@link PagedIndex#TRANSIENT}
+ * @param level 0 unless it is scheduled, as is {@code notBeforeMillis}
+ */
+public record IndexEntry(
+        long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, int level,
+        long notBeforeMillis) {
+
+    /** Creates the entry of a ready message. */
+    public IndexEntry(long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        this(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, 0, 0);
+    }
+
+    public long position() {
+        return PagedIndex.position(location);
+    }
+
+    public boolean isDurable() {
+        return !PagedIndex.isTransient(location);
+    }
+
+    /** Returns when the message expires or, if that is earlier, when a scheduled one becomes ready. */
+    long dueAtMillis() {
+        return notBeforeMillis == 0 ? expiresAtMillis : Math.min(notBeforeMillis, expiresAtMillis);
+    }
+
+    public IndexEntry movedTo(long position) {
+        return new IndexEntry(sequence, location - position() + position, share, headerBytes, bodyBytes,
+                expiresAtMillis, level, notBeforeMillis);
+    }
+}

@@ -1,0 +1,168 @@
+package io.sluicemq.broker.queue.index;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The blocks of a {@link PagedIndex}, with ascending, disjoint ranges of sequence numbers. The entries at the head and the
+ * tail, of the leaf that was loaded last and of the reads in flight stay in memory. So does a message that is requeued
+ * into the range of a block, until that block is loaded.
+ */
+@LoopOwned
+final class StoredReadyIndex extends StoredIndex {
+
+    private final PagedIndex index;
+    /** The loaded leaves that have not changed, so that a scan stores them again without a write. */
+    private final List<IndexBlock> unchanged = new ArrayList<>(0);
+    private PagedIndex.@Nullable Range lastLoaded;
+
+    StoredReadyIndex(PagedIndex index, IndexBlockStore store, Runnable onChanged) {
+        super(store, onChanged);
+        this.index = index;
+    }
+
+    /** Returns the first block that ends at or after a sequence number, or null. */
+    @Nullable
+    IndexBlock blockFrom(long sequence) {
+        int slot = slotOf(sequence);
+        return slot == blocks.size() ? null : blocks.get(slot);
+    }
+
+    private int slotOf(long sequence) {
+        int low = 0;
+        int high = blocks.size();
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (blocks.get(middle).lastSequence() < sequence) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        return low;
+    }
+
+    /** Returns the lowest sequence number from {@code sequence} on that a block covers, or {@link Long#MAX_VALUE}. */
+    long firstFrom(long sequence) {
+        return blockFrom(sequence) instanceof IndexBlock block
+                ? Math.max(sequence, block.firstSequence())
+                : Long.MAX_VALUE;
+    }
+
+    /** Call when an entry in memory is added or removed. */
+    void onModified(long sequence) {
+        if (!unchanged.isEmpty()) {
+            releaseLoaded(each -> each.firstSequence() <= sequence && sequence <= each.lastSequence());
+        }
+    }
+
+    @Override
+    void releaseLoaded(Predicate<IndexBlock> selected) {
+        for (int i = unchanged.size() - 1; i >= 0; i--) {
+            if (selected.test(unchanged.get(i))) {
+                store.release(unchanged.remove(i));
+            }
+        }
+    }
+
+    @Override
+    void onLoaded(IndexBlock leaf, List<IndexEntry> entries, boolean moved) {
+        // With an expiry time that is too early, expiry would load the leaf again and again.
+        boolean reusable = !moved && index.firstInMemory(leaf.firstSequence()) > leaf.lastSequence()
+                && entries.stream().anyMatch(each -> each.expiresAtMillis() == leaf.earliestMillis());
+        index.insertAll(entries);
+        lastLoaded = new PagedIndex.Range(leaf.firstSequence(), leaf.lastSequence());
+        if (reusable) {
+            unchanged.add(leaf);
+        } else {
+            store.release(leaf);
+        }
+    }
+
+    @Override
+    void storeEntries() {
+        int leafEntries = store.leafEntries();
+        List<PagedIndex.Range> kept = new ArrayList<>(index.holds());
+        List<IndexEntry> head = index.collect(Long.MIN_VALUE, firstFrom(Long.MIN_VALUE) - 1, leafEntries);
+        if (!head.isEmpty()) {
+            kept.add(new PagedIndex.Range(Long.MIN_VALUE, head.getLast().sequence()));
+        }
+        if (lastLoaded != null) {
+            kept.add(lastLoaded);
+        }
+        for (IndexBlock each : List.copyOf(unchanged)) {
+            if (firstKept(kept, each.firstSequence()).first() <= each.lastSequence()) {
+                kept.add(new PagedIndex.Range(each.firstSequence(), each.lastSequence()));
+            } else {
+                unchanged.remove(each);
+                replaceEntries(index.collect(each.firstSequence(), each.lastSequence(), Integer.MAX_VALUE), each);
+            }
+        }
+        writeLeaves(kept, leafEntries);
+        index.onTrimmed(leafEntries);
+    }
+
+    private void writeLeaves(List<PagedIndex.Range> kept, int leafEntries) {
+        int written = 0;
+        long last;
+        for (long from = index.firstUnpinned(Long.MIN_VALUE); from != Long.MAX_VALUE;
+                from = index.firstUnpinned(last + 1)) {
+            PagedIndex.Range nextKept = firstKept(kept, from);
+            long nextStored = firstFrom(from);
+            if (nextKept.first() <= from || nextStored == from) {
+                last = nextStored == from ? requireNonNull(blockFrom(from)).lastSequence() : nextKept.last();
+                continue;
+            }
+            if (written >= MAX_ENTRIES_PER_TASK) {
+                scheduleStore();
+                return;
+            }
+            List<IndexEntry> entries = index.collect(from, Math.min(nextKept.first(), nextStored) - 1, leafEntries);
+            last = entries.getLast().sequence();
+            // Entries before a block cannot be joined by new ones, so they do not wait for a full leaf.
+            if (entries.size() == leafEntries
+                    || (nextStored != Long.MAX_VALUE && index.firstInMemory(last + 1) >= nextStored)) {
+                IndexBlock leaf = writeLeaf(entries);
+                if (leaf == null) {
+                    return;
+                }
+                replaceEntries(entries, leaf);
+                written += entries.size();
+            }
+        }
+    }
+
+    /** Returns the range that starts first among those that end at or after a sequence number. */
+    private static PagedIndex.Range firstKept(List<PagedIndex.Range> kept, long from) {
+        PagedIndex.Range first = new PagedIndex.Range(Long.MAX_VALUE, Long.MAX_VALUE);
+        for (PagedIndex.Range each : kept) {
+            first = each.last() >= from && each.first() < first.first() ? each : first;
+        }
+        return first;
+    }
+
+    private void replaceEntries(List<IndexEntry> entries, IndexBlock leaf) {
+        if (entries.size() != leaf.totals().entries()) {
+            throw new IllegalStateException(entries.size() + " index entries do not match " + leaf);
+        }
+        for (IndexEntry each : entries) {
+            index.remove(each.sequence(), (_, _, _, _, _, _) -> {});
+        }
+        link(slotOf(leaf.firstSequence()), leaf);
+    }
+
+    @Override
+    boolean areAdjacent(IndexBlock left, IndexBlock right) {
+        return index.firstInMemory(left.lastSequence() + 1) >= right.firstSequence();
+    }
+
+    @Override
+    int compare(long millis, long sequence, long otherMillis, long otherSequence) {
+        return Long.compare(sequence, otherSequence);
+    }
+}

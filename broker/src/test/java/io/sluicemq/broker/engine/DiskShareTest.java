@@ -1,0 +1,351 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.engine.TestBroker.persistent;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.SessionRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.settings.AddressLimits;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntFunction;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Whatever fills the disk stops at its share, and the journal never becomes full for the others. */
+class DiskShareTest {
+
+    private static final int DISK_BYTES = 2 << 20;
+    private static final String BODY = "x".repeat(3_350);
+    private static final int MESSAGES_PER_DISK = DISK_BYTES / BODY.length();
+    private static final JournaledTestBroker.Setup SETUP = new JournaledTestBroker.Setup(2,
+            JournaledTestBroker.SMALL.withSegmentBytes(32 << 10).withCompaction(0.25, 1 << 30));
+
+    private JournaledTestBroker broker;
+    private TestClient greedy;
+    private RecordingCallback<Void> blocked;
+
+    private void start(JournaledTestBroker.Setup setup) {
+        broker = JournaledTestBroker.open(setup);
+        broker.disk.setCapacityBytes(DISK_BYTES);
+        broker.advanceMillis(500);
+        greedy = connect("greedy");
+        greedy.declaresDurable("q", Map.of());
+    }
+
+    private TestClient connect(String user) {
+        return broker.connect(0, UserPrincipal.named(user, UserAccess.ALL));
+    }
+
+    private RecordingCallback<Void> publish(TestClient client, Message message) {
+        RecordingCallback<Void> result = client.asks(reply -> {
+            Completion completion = client.completion(reply);
+            client.client.producers().publish(message, completion, new TestProducer(client.loop));
+            completion.seal();
+        });
+        broker.advanceMillis(result.done ? 20 : 2_000);
+        return result;
+    }
+
+    /** Returns the number of confirmed messages. */
+    private int fill(IntFunction<Message> messages) {
+        for (int i = 0; i < 2 * MESSAGES_PER_DISK; i++) {
+            blocked = publish(greedy, messages.apply(i));
+            if (!blocked.done) {
+                return i;
+            }
+            blocked.result();
+        }
+        throw new AssertionError("the producer was never blocked");
+    }
+
+    /** Passes more data through a new queue than the disk has left. */
+    private void assertServed(String user) {
+        TestClient client = connect(user);
+        client.declaresDurable("own-" + user, Map.of());
+        for (int i = 0; i < MESSAGES_PER_DISK / 3; i++) {
+            publish(client, persistent("", "own-" + user, BODY)).result();
+            client.settles(client.gets("own-" + user), Delivery.Outcome.ACCEPTED).result();
+        }
+        assertThat(client.lowCalls).isZero();
+        assertThat(broker.states).isEmpty();
+    }
+
+    private void assertResumesAfterPurging(String queue) {
+        assertThat(blocked.done).isFalse();
+        greedy.<Long>asks(reply -> greedy.client.topology().purgeQueue(queue, reply)).result();
+        broker.advanceMillis(100);
+        blocked.result();
+    }
+
+    /** The headers of these small segments take another eighth. */
+    private void assertThreeQuarters(int messages) {
+        assertThat((double) messages * persistent("", "q", BODY).sizeBytes() / broker.log().space().capacityBytes())
+                .isBetween(0.65, 0.85);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {0, Long.MAX_VALUE / 4})
+    void shouldBlockOnlyTheProducersOfAForgottenQueue(long notBeforeMillis) {
+        start(SETUP);
+
+        assertThreeQuarters(fill(_ -> persistent("", "q", BODY).notBefore(notBeforeMillis)));
+
+        assertServed("greedy");
+        assertServed("bystander");
+        assertThat(new TestCreditLink(connect("late"), "", "q").asks(5, 100)).isZero();
+        assertResumesAfterPurging("q");
+    }
+
+    @Test
+    void shouldStillBlockAfterARestart() {
+        start(SETUP);
+        fill(_ -> persistent("", "q", BODY));
+
+        broker = broker.crashAndReopen();
+        greedy = connect("greedy");
+
+        assertThat(fill(_ -> persistent("", "q", BODY))).isLessThan(MESSAGES_PER_DISK / 16);
+        assertServed("bystander");
+        assertResumesAfterPurging("q");
+    }
+
+    @Test
+    void shouldStopAUserThatUsesANewQueueForEachMessage() {
+        start(SETUP);
+
+        fill(i -> {
+            greedy.declaresDurable("q" + i, Map.of());
+            return persistent("", "q" + i, BODY + BODY);
+        });
+
+        assertServed("bystander");
+    }
+
+    @Test
+    void shouldCountTheEndsOfSegmentsThatNoMessageFits() {
+        start(SETUP);
+
+        fill(_ -> persistent("", "q", "x".repeat(7_400)));
+
+        assertServed("bystander");
+    }
+
+    @Test
+    void shouldChargeAFanOutOnce() {
+        start(SETUP);
+        for (int i = 0; i < 8; i++) {
+            greedy.declaresDurable("f" + i, Map.of());
+            greedy.binds("amq.fanout", "f" + i);
+        }
+
+        assertThreeQuarters(fill(_ -> persistent("amq.fanout", "", BODY)));
+
+        assertServed("bystander");
+    }
+
+    @Test
+    void shouldChargeWholeRecordsToTheLastSubscriberThatHoldsThem() {
+        start(SETUP);
+        greedy.binds("amq.fanout", "q");
+        for (int i = 0; i < 8; i++) {
+            greedy.declaresDurable("active" + i, Map.of("x-message-ttl", 0));
+            greedy.binds("amq.fanout", "active" + i);
+        }
+
+        assertThreeQuarters(fill(_ -> persistent("amq.fanout", "", BODY)));
+
+        assertServed("bystander");
+        assertResumesAfterPurging("q");
+    }
+
+    @Test
+    void shouldCompactSegmentsThatAForgottenQueuePinsBeforeTheDiskIsFull() {
+        start(SETUP);
+        TestClient other = connect("other");
+        other.declaresDurable("flowing", Map.of("x-message-ttl", 0));
+
+        assertThreeQuarters(fill(_ -> {
+            publish(other, persistent("", "flowing", BODY)).result();
+            return persistent("", "q", BODY);
+        }));
+
+        assertServed("bystander");
+    }
+
+    @Test
+    void shouldBlockTransientMessagesThatArePagedOut() {
+        start(SETUP.withMemory(1 << 20));
+        greedy.declares("transient", Map.of());
+
+        fill(_ -> message("", "transient", BODY));
+
+        assertThat(broker.engine.context(0).alarms.hasMemoryAlarm()).isFalse();
+        assertServed("bystander");
+        assertResumesAfterPurging("transient");
+    }
+
+    @Test
+    void shouldBlockTheProducersWhoseDeadLettersFillTheDisk() {
+        start(SETUP);
+        connect("operator").declaresDurable("dead", Map.of());
+        greedy.declaresDurable("source",
+                Map.of("x-max-length", 1, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+
+        fill(_ -> persistent("", "source", BODY));
+
+        assertServed("bystander");
+        assertResumesAfterPurging("dead");
+    }
+
+    @Test
+    void shouldLimitAnOpenTransaction() {
+        start(SETUP.withMemory(2 << 20));
+        Transaction transaction = greedy.loop.call(greedy.client::beginTransaction);
+
+        for (int i = 0; i < MESSAGES_PER_DISK && greedy.lowCalls == 0; i++) {
+            greedy.does(() -> transaction.publish(persistent("", "q", BODY)));
+        }
+
+        assertThat(greedy.lowCalls).isOne();
+        assertServed("bystander");
+        broker.advanceMillis(10_000);
+        assertThat(greedy.<Void>asks(transaction::commit).error()).asString().contains("during a disk alarm");
+    }
+
+    @Test
+    void shouldNotSpoolBlockedPublishesIntoTheSpaceOfOthers() {
+        start(SETUP.withMemory(16 << 20));
+        fill(_ -> persistent("", "q", BODY));
+
+        publishWithoutWaiting(MESSAGES_PER_DISK);
+
+        assertServed("bystander");
+    }
+
+    private void publishWithoutWaiting(int count) {
+        TestProducer channel = new TestProducer(greedy.loop);
+        for (int i = 0; i < count; i++) {
+            greedy.does(() -> greedy.client.producers().publish(persistent("", "q", BODY), null, channel));
+        }
+    }
+
+    private void startLimitedTenant() {
+        start(new JournaledTestBroker.Setup(2, SETUP.withMemory(64 << 20).config().withVirtualHostLimits(
+                Map.of("/", AddressLimits.ofVirtualHost(100_000, AddressLimits.NONE))), SETUP.options()));
+        broker.disk.setCapacityBytes(Long.MAX_VALUE);
+        broker.advanceMillis(500);
+    }
+
+    @Test
+    void shouldLimitTheBlockedPublishesOfALimitedTenant() {
+        startLimitedTenant();
+
+        publishWithoutWaiting(1_400);
+
+        assertThat(broker.log().space().usage().maxBytes()).isBetween(200_000L, 1_200_000L);
+    }
+
+    @Test
+    void shouldLimitTheDeferredMessagesOfALimitedTenant() {
+        startLimitedTenant();
+        greedy.does(() -> greedy.client.producers().deferBlockedPublishes(Duration.ofMillis(10)));
+
+        for (int i = 0; i < 350; i++) {
+            greedy.declaresDurable("q" + i % 3, Map.of());
+            blocked = publish(greedy, persistent("", "q" + i % 3, BODY));
+        }
+
+        assertThat(blocked.error()).asString().contains("virtual-host-limits");
+        assertThat(broker.queues().mapToLong(queue -> queue.account().usedBytes()).sum()).isLessThan(1_200_000);
+    }
+
+    @Test
+    void shouldPauseMessagesWhileAStalledLoopDelaysTheSample() {
+        start(SETUP);
+        TestProducer channel = new TestProducer(greedy.loop);
+
+        for (int i = 0; i < MESSAGES_PER_DISK && !broker.engine.context(0).journalBackpressure.hasWaitingWrites();
+                i++) {
+            greedy.loop.execute(() -> greedy.client.producers().publish(persistent("", "q", BODY), null, channel));
+            greedy.loop.runIteration();
+            broker.workers.runAll();
+        }
+        broker.settle();
+
+        assertServed("bystander");
+    }
+
+    // ---- a disk that another program has filled
+
+    private void startOnAFullDisk(int freeBytes) {
+        start(new JournaledTestBroker.Setup(2, SETUP.options().withDiskFreeLimitBytes(128 << 10)));
+        greedy.declaresDurable("other", Map.of());
+        fill(_ -> persistent("", "q", BODY));
+        broker.checkpoint();
+        greedy.declaresDurable("after the checkpoint", Map.of());
+        broker.checkpoint();
+        broker.disk.setCapacityBytes(broker.disk.usedBytes() + freeBytes);
+        broker.advanceMillis(500);
+        assertThat(broker.states).hasSize(1);
+    }
+
+    @Test
+    void shouldRenewTheReserveFromBelowTheFreeLimit() {
+        startOnAFullDisk(64 << 10);
+        long start = broker.log().end();
+
+        while (broker.log().end() - start < 400_000) {
+            greedy.declaresDurable("churn", Map.of("padding", "x".repeat(1_000)));
+            greedy.<Long>asks(reply -> greedy.client.topology().deleteQueue("churn", false, false, reply)).result();
+            broker.advanceMillis(100);
+        }
+
+        assertDeletionHelps();
+    }
+
+    @Test
+    void shouldDeleteAQueueWhenOtherRecordsHaveUsedUpTheReserve() {
+        startOnAFullDisk(0);
+        for (int index : List.of(0, 1)) {
+            BrokerJournal journal = broker.engine.context(index).journal();
+            while (!journal.hasBufferedRecords()) {
+                broker.loops.get(index).execute(() -> journal.append(new SessionRecord.Removed(99, "x".repeat(8))));
+                broker.settle();
+            }
+        }
+
+        assertDeletionHelps();
+    }
+
+    private void assertDeletionHelps() {
+        var deleted = greedy.<Long>asks(reply -> greedy.client.topology().deleteQueue("q", false, false, reply));
+        broker.advanceMillis(100);
+
+        deleted.result();
+        publish(greedy, persistent("", "other", BODY)).result();
+        assertThat(broker.crashAndReopen().queues().map(Queue::name)).contains("other").doesNotContain("q");
+    }
+
+    @Test
+    void shouldNotBlockTransientMessagesBehindTheWaitingWriteOfAnotherConnection() {
+        startOnAFullDisk(0);
+        assertThat(greedy.publishesConfirmed(persistent("", "other", "waits")).done).isFalse();
+
+        publish(connect("bystander"), message("", "other", "passes")).result();
+
+        assertThat(publish(greedy, message("", "other", "stays in order")).done).isFalse();
+    }
+}

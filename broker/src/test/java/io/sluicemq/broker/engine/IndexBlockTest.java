@@ -1,0 +1,240 @@
+package io.sluicemq.broker.engine;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageAdmin;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.store.disk.Disk;
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Queues whose index is stored in the journal. With segments of 64 KiB, a leaf has eight entries. */
+class IndexBlockTest {
+
+    private static final AdminCaller ANN = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "test");
+    private static final long HOUR_MILLIS = 3_600_000;
+    private static final int COUNT = 1_000;
+
+    private JournaledTestBroker broker;
+    private TestClient client;
+
+    private void start(Map<String, Object> arguments) {
+        use(JournaledTestBroker
+                .open(new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withCompaction(0.25, 1 << 30))
+                        .withMemory(256 << 10)));
+        client.declaresDurable("q", arguments);
+        client.declaresDurable("other", Map.of());
+    }
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        client = broker.connect(0);
+    }
+
+    private static Message plain(int number) {
+        return JournaledTestBroker.persistent("q", Integer.toString(number));
+    }
+
+    /** Scatters the due times, and gives ten messages the same one. */
+    private static int delayOf(int number) {
+        return number * 37 % 100;
+    }
+
+    private Message scheduled(int number) {
+        return plain(number).notBefore(client.loop.currentTimeMillis() + HOUR_MILLIS + delayOf(number));
+    }
+
+    private void fill(int count, IntFunction<Message> messages) {
+        for (int first = 0; first < count; first += 50) {
+            IntStream batch = IntStream.range(first, first + 50);
+            client.does(() -> batch.forEach(i -> client.client.producers().publish(messages.apply(i), null)));
+        }
+        assertThat(broker.indexBlocks()).isPositive();
+    }
+
+    private static List<String> numbers(int from, int to) {
+        return IntStream.range(from, to).mapToObj(Integer::toString).toList();
+    }
+
+    private TestConsumer drain(String queue) {
+        TestConsumer consumer = new TestConsumer(client);
+        consumer.onDelivery = (to, delivery) -> {
+            to.port.written(delivery.windowBytes());
+            delivery.settle(Delivery.Outcome.ACCEPTED);
+        };
+        return client.subscribes(new ConsumerSpec(queue, "tag", false, false, false, 10, false, 0, Map.of()), consumer);
+    }
+
+    private void pass(long millis) {
+        broker.loops.passTime(TimeUnit.MILLISECONDS.toNanos(millis));
+        broker.settle();
+    }
+
+    private List<MessageView> browse() {
+        List<MessageView> all = new ArrayList<>();
+        for (String after = ""; after != null;) {
+            var page = broker.engine.operations(null).browse(ANN, "/", "q",
+                    new MessageAdmin.Browse(MessageSelection.ALL.first(70), after, 0, 0, 100, Duration.ofDays(1)));
+            broker.settle();
+            all.addAll(page.resultNow().messages());
+            after = page.resultNow().next();
+        }
+        return all;
+    }
+
+    private static String text(MessageView view) {
+        return new String(view.message().body(), UTF_8);
+    }
+
+    private LongStream fileSizes(String part) {
+        return broker.disk.list().stream().filter(each -> each.name().contains(part)).mapToLong(Disk.Entry::sizeBytes);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldKeepMemoryAndCheckpointsSmallAsTheBacklogGrows(boolean scheduled) {
+        start(Map.of());
+        fill(20 * COUNT, i -> scheduled ? scheduled(i) : JournaledTestBroker.persistent("q", "x".repeat(delayOf(i))));
+        assertThat(broker.messageBytes()).isLessThan(48 << 10);
+
+        use(broker.stopAndReopen());
+
+        assertThat(fileSizes("checkpoint").max().orElseThrow()).isLessThan(4 << 10);
+        assertThat(broker.messageBytes()).isLessThan(16 << 10);
+        assertThat(broker.queue("q").account().usedMessages()).isEqualTo(20 * COUNT);
+        assertThat(broker.retainedRecords()).isEqualTo(20 * COUNT);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldBrowseDeleteAndDeliverInOrderAcrossARestart(boolean scheduled) {
+        start(Map.of());
+        fill(COUNT, i -> scheduled ? scheduled(i) : plain(i));
+        List<String> expected = new ArrayList<>(numbers(0, COUNT));
+        expected.sort(Comparator.comparingInt(each -> scheduled ? delayOf(Integer.parseInt(each)) : 0));
+        use(broker.stopAndReopen());
+
+        List<MessageView> views = browse();
+        assertThat(views.stream().map(IndexBlockTest::text).toList()).isEqualTo(expected);
+        MessageSelection chosen = MessageSelection.ALL.withIds(Set.of(views.get(300).id(), views.get(700).id()));
+        var _ = broker.engine.operations(null).apply(ANN, "/", "q", chosen,
+                MessageAction.of(MessageAction.Kind.DELETE));
+        broker.settle();
+        expected.remove(700);
+        expected.remove(300);
+        use(broker.crashAndReopen());
+        pass(2 * HOUR_MILLIS);
+
+        assertThat(drain("q").texts()).isEqualTo(expected);
+        assertThat(broker.indexBlocks()).isZero();
+    }
+
+    @Test
+    void shouldDeadLetterExpiredMessagesInOrder() {
+        start(Map.of("x-message-ttl", 1000, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "other"));
+        fill(COUNT, IndexBlockTest::plain);
+
+        pass(2000);
+
+        assertThat(client.depth("q")).isZero();
+        assertThat(drain("other").texts()).isEqualTo(numbers(0, COUNT));
+    }
+
+    @Test
+    void shouldDropTheOldestMessagesAtTheLengthLimit() {
+        start(Map.of("x-max-length", 400));
+        fill(COUNT, IndexBlockTest::plain);
+
+        assertThat(drain("q").texts()).isEqualTo(numbers(COUNT - 400, COUNT));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldCompactSegmentsWhoseMessagesAreInBlocks(boolean scheduled) {
+        start(Map.of());
+        fill(COUNT,
+                i -> i % 2 == 1
+                        ? JournaledTestBroker.persistent("other", "x".repeat(2000))
+                        : scheduled ? scheduled(i) : plain(i));
+        assertThat(fileSizes(".log").count()).isGreaterThan(16);
+
+        broker.checkpoint();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("other", reply)).result();
+        broker.checkpoint(); // only segments that two checkpoints cover are compacted
+        for (int i = 0; i < 200; i++) {
+            pass(1000);
+        }
+
+        assertThat(fileSizes(".log").count()).isLessThan(6);
+        use(broker.crashAndReopen());
+        pass(2 * HOUR_MILLIS);
+        assertThat(drain("q").texts()).hasSize(COUNT / 2).doesNotHaveDuplicates();
+        assertThat(client.depth("other")).isZero();
+    }
+
+    @Test
+    void shouldWaitAtACorruptBlockWithoutSkippingItsMessages() {
+        start(Map.of());
+        fill(COUNT, IndexBlockTest::plain);
+        long position = broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position();
+        flipByteOfRecord(position);
+
+        TestConsumer consumer = drain("q");
+        assertThat(consumer.texts()).hasSizeLessThan(COUNT);
+
+        flipByteOfRecord(position);
+        pass(6000);
+        assertThat(consumer.texts()).isEqualTo(numbers(0, COUNT));
+    }
+
+    @Test
+    void shouldPurgeAQueueWithACorruptBlock() {
+        start(Map.of());
+        fill(COUNT, IndexBlockTest::plain);
+        broker.checkpoint();
+        flipByteOfRecord(broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
+
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result();
+        use(broker.crashAndReopen());
+
+        assertThat(client.depth("q")).isZero();
+        assertThat(broker.retainedRecords()).isZero();
+    }
+
+    private void flipByteOfRecord(long position) {
+        int offset = (int) (position % JournaledTestBroker.SMALL.segmentBytes());
+        String name = "%016x.log".formatted(position - offset);
+        try (DiskFile file = broker.disk.open(name)) {
+            file.write(ByteBuffer.wrap(new byte[] {(byte) ~broker.disk.content(name)[offset + 16]}), offset + 16L);
+            file.sync();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

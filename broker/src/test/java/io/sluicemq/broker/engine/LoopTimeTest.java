@@ -1,0 +1,60 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.base.LoopTimeScheduler;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.testkit.ManualLoop;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Connections whose every step takes a millisecond share a loop with another user. */
+class LoopTimeTest {
+    private static final long STEP_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final Holder GREEDY = Holder.virtualHost("/").user("greedy");
+
+    private final ManualLoop loop = ManualLoop.single();
+    private final LoopTimeScheduler scheduler = new LoopTimeScheduler(loop);
+
+    private final class BusyConnection implements Runnable {
+        final LoopTimeScheduler.Meter meter;
+        int steps;
+
+        BusyConnection(Holder user) {
+            meter = scheduler.open(user);
+            loop.execute(this);
+        }
+
+        @Override
+        public void run() {
+            LoopTimeScheduler.Meter outer = meter.start();
+            for (; !meter.mustYield(); steps++) {
+                loop.loops().passTime(STEP_NANOS);
+            }
+            meter.awaitTurn(this);
+            meter.stop(outer);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 100})
+    void shouldGiveEachUserTheSameTimeWhateverItsConnections(int connections) {
+        List<BusyConnection> greedy = Stream.generate(() -> new BusyConnection(GREEDY)).limit(connections).toList();
+        BusyConnection other = new BusyConnection(Holder.virtualHost("/").user("other"));
+        for (int i = 0; i < 300; i++) {
+            long start = loop.nanoTime();
+            loop.runIteration();
+            assertThat(loop.nanoTime() - start).isLessThanOrEqualTo(10 * STEP_NANOS);
+        }
+
+        assertThat(greedy.stream().mapToInt(each -> each.steps).sum()).isEqualTo(other.steps);
+        assertThat(greedy).allMatch(each -> each.steps >= other.steps / connections / 2);
+        assertThat(LoopTimeScheduler.usageOf(List.of(scheduler)).holders())
+                .anyMatch(each -> each.holder().equals(GREEDY) && each.limited());
+        loop.loops().passTime(TimeUnit.SECONDS.toNanos(2));
+        assertThat(LoopTimeScheduler.usageOf(List.of(scheduler)).holders()).isEmpty();
+    }
+}

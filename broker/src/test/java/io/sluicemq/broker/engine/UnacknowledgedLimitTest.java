@@ -1,0 +1,53 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A consumer at the limit of unacknowledged messages receives an error if waiting would not help it. */
+class UnacknowledgedLimitTest {
+
+    private static final int COUNT = 3000;
+
+    @ParameterizedTest
+    @CsvSource({"renews its credit, 1", "acknowledges in a transaction, 1", "prefetches, 0"})
+    void shouldNameTheLimitOnlyToAConsumerThatWaitsForMore(String behavior, int errors) {
+        TestBroker broker = new TestBroker(2);
+        broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(600 << 10);
+        TestClient client = broker.connect(0);
+        client.declares("q", Map.of());
+        IntStream.range(0, COUNT).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));
+        List<String> reasons = new ArrayList<>();
+        TestConsumer consumer = client.subscribes(ConsumerFilterTest.spec("q", null, false), new TestConsumer(client) {
+            @Override
+            public void onUnacknowledgedLimit(String reason) {
+                reasons.add(reason);
+            }
+        });
+        int window = behavior.startsWith("renews") ? 100 : 10 * COUNT;
+        consumer.onDelivery = (to, delivery) -> {
+            to.port.written(delivery.windowBytes());
+            to.port.limit(to.deliveries.size() + window);
+        };
+
+        client.does(() -> consumer.port.limit(window));
+        assertThat(consumer.deliveries).hasSizeBetween(COUNT / 2, COUNT - 1);
+        if (behavior.endsWith("transaction")) {
+            client.does(() -> client.client.beginTransaction().settle(consumer.deliveries, Outcome.ACCEPTED));
+        } else if (errors == 0) {
+            client.settlesAll(List.copyOf(consumer.deliveries), Outcome.ACCEPTED);
+            assertThat(consumer.deliveries).hasSize(COUNT);
+        }
+
+        assertThat(reasons).hasSize(errors).allMatch(reason -> reason.contains("limits.message-memory"));
+    }
+}

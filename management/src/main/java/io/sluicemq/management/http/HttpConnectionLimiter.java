@@ -1,0 +1,109 @@
+package io.sluicemq.management.http;
+
+import io.sluicemq.base.resource.ConnectionTable;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceUsage;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.channels.SelectableChannel;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import org.eclipse.jetty.io.Connection;
+import org.eclipse.jetty.io.EndPoint;
+import org.eclipse.jetty.io.SelectorManager;
+import org.eclipse.jetty.server.Request;
+import org.eclipse.jetty.util.IO;
+
+/** Limits the connections of an {@link HttpServer} with a {@link ConnectionTable}. Thread-safe. */
+final class HttpConnectionLimiter implements SelectorManager.AcceptListener, Connection.Listener {
+
+    /** Less than the default timeout of a Kubernetes probe. */
+    private static final Duration GRACE = Duration.ofMillis(500);
+
+    private final ConnectionTable table;
+    private final Map<Object, ConnectionTable.Entry> entries = new ConcurrentHashMap<>();
+    /** Some connections always remain evictable, so that slow requests cannot keep a probe out. */
+    private final Semaphore protections;
+    private final Semaphore available = new Semaphore(0);
+    private final Runnable onAvailable = available::release;
+    private volatile boolean full;
+
+    HttpConnectionLimiter(int maxConnections) {
+        table = new ConnectionTable(Resource.HTTP_CONNECTIONS, maxConnections, maxConnections, GRACE, System::nanoTime);
+        protections = new Semaphore(Math.max(1, maxConnections * 3 / 4));
+    }
+
+    ResourceUsage usage() {
+        return table.usage();
+    }
+
+    /** Returns whether a new connection is waiting. */
+    boolean isFull() {
+        return full;
+    }
+
+    /** Blocks Jetty's only acceptor thread, so that further connections wait in the kernel's queue. */
+    @Override
+    public void onAccepting(SelectableChannel channel) {
+        try {
+            String source = ((SocketChannel) channel).getRemoteAddress() instanceof InetSocketAddress peer
+                    ? peer.getAddress().getHostAddress()
+                    : "local";
+            ConnectionTable.Entry entry;
+            while ((entry = table.admitOrWait(source, 1, () -> true, onAvailable)) == null) {
+                full = true;
+                var _ = available.tryAcquire(ConnectionTable.RETRY_NANOS, TimeUnit.NANOSECONDS);
+            }
+            entries.put(channel, entry);
+        } catch (InterruptedException e) { // the server is stopping
+            Thread.currentThread().interrupt();
+            IO.close(channel);
+        } catch (IOException e) {
+            IO.close(channel);
+        } finally {
+            full = false;
+        }
+    }
+
+    @Override
+    public void onAcceptFailed(SelectableChannel channel, Throwable cause) {
+        onClosed(channel);
+    }
+
+    @Override
+    public void onClosed(SelectableChannel channel) {
+        if (entries.remove(channel) instanceof ConnectionTable.Entry entry) {
+            entry.remove(false);
+        }
+    }
+
+    @Override
+    public void onOpened(Connection connection) {
+        awaitClient(connection);
+    }
+
+    /** Restarts the time after which a new connection may replace this one. */
+    void awaitClient(Connection connection) {
+        EndPoint socket = socketOf(connection);
+        if (entries.get(socket.getTransport()) instanceof ConnectionTable.Entry entry) {
+            entry.awaitClient(socket::close);
+        }
+    }
+
+    /** Keeps the connection of an authorized request open until its response is complete, if possible. */
+    void protect(Request request) {
+        EndPoint socket = socketOf(request.getConnectionMetaData().getConnection());
+        if (entries.get(socket.getTransport()) instanceof ConnectionTable.Entry entry && protections.tryAcquire()) {
+            entry.awaitBroker();
+            Request.addCompletionListener(request, _ -> protections.release());
+        }
+    }
+
+    private static EndPoint socketOf(Connection connection) {
+        return connection.getEndPoint() instanceof EndPoint.Wrapper tls ? tls.unwrap() : connection.getEndPoint();
+    }
+}

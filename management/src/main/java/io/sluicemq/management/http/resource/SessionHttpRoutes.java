@@ -1,0 +1,55 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.base.option.OptionType;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import java.time.Duration;
+import java.util.List;
+
+/** The HTTP route that deletes abandoned MQTT sessions. */
+public record SessionHttpRoutes(BrokerAdmin broker) {
+
+    public List<HttpRoute> routes() {
+        return List.of(HttpRoute.delete("/api/sessions/{vhost}", AdminRole.ADMINISTRATOR,
+                "Deletes the MQTT sessions that have no connection, with their messages", this::deleteIdle)
+                .with("idle", "string", "required: the minimum time since the disconnection, such as 7d")
+                .with("owner", "string", "restrict to the sessions of this user")
+                .with("dry-run", "boolean", "only count the sessions"));
+    }
+
+    private ApiResponse deleteIdle(ApiRequest call) {
+        String host = call.existingVirtualHost();
+        String owner = call.query("owner");
+        Duration idle = idle(call);
+        boolean dryRun = call.flag("dry-run");
+        if (!dryRun) {
+            // The deletion continues if the request times out, so it is recorded first.
+            String text = "requested the deletion of the sessions " + (owner == null ? "" : "of user '" + owner + "' ")
+                    + "in vhost '" + host + "' that have been idle for " + OptionType.DURATION.format(idle);
+            AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
+            broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, host, "sessions", call.actor() + " " + text);
+        }
+        int sessions = call.await(broker.deleteIdleSessions(host, owner, idle, dryRun));
+        return ApiResponse.of(ApiJson.object().put("sessions", sessions));
+    }
+
+    private static Duration idle(ApiRequest call) {
+        if (!(call.query("idle") instanceof String idle)) {
+            throw ApiException.badRequest("idle is missing: expected a duration, such as 7d");
+        }
+        try {
+            return OptionType.DURATION.parse(idle);
+        } catch (InvalidOptionValueException e) {
+            throw ApiException.badRequest("idle is '" + idle + "': expected " + e.expected());
+        }
+    }
+}

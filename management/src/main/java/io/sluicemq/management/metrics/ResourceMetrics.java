@@ -1,0 +1,44 @@
+package io.sluicemq.management.metrics;
+
+import static io.sluicemq.management.metrics.MetricDefinition.counter;
+import static io.sluicemq.management.metrics.MetricDefinition.gauge;
+
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import io.sluicemq.management.metrics.MetricDefinition.Source;
+import java.util.List;
+import java.util.function.ToLongFunction;
+
+/** The metrics of the shared resources. Users and addresses are not labels, because their number is unbounded. */
+final class ResourceMetrics {
+
+    static final List<MetricDefinition> ALL = List.of(
+            gauge("sluicemq_resource_capacity", "Capacity of a shared resource, in its unit.",
+                    perResource(ResourceUsage::capacity)).by("resource"),
+            gauge("sluicemq_resource_used", "Usage of a shared resource, in its unit.",
+                    perResource(ResourceUsage::used)).by("resource"),
+            gauge("sluicemq_resource_limited", "1 while a holder of a shared resource is at its limit, else 0.",
+                    perResource(usage -> usage.holders().stream().anyMatch(HolderUsage::limited) ? 1 : 0))
+                    .by("resource"),
+            counter("sluicemq_resource_denials_total", "Requests for a shared resource that were refused or delayed.",
+                    perResource(ResourceUsage::denials)).by("resource"),
+            gauge("sluicemq_resource_vhost_used", "A virtual host's usage of a shared resource; absent if it is 0.",
+                    perVirtualHost(HolderUsage::used)).by("resource", "virtual_host"),
+            gauge("sluicemq_resource_vhost_limit",
+                    "The usage that a virtual host can reach, given what the others use.",
+                    perVirtualHost(HolderUsage::limit)).by("resource", "virtual_host"));
+
+    private ResourceMetrics() {}
+
+    private static Source perResource(ToLongFunction<ResourceUsage> value) {
+        return (data, points) -> data.server().resources()
+                .forEach(usage -> points.add(value.applyAsLong(usage), usage.resource().label()));
+    }
+
+    private static Source perVirtualHost(ToLongFunction<HolderUsage> value) {
+        return (data, points) -> data.server().resources().forEach(usage -> usage.holders().stream()
+                .filter(each -> each.holder().kind() == Holder.Kind.VIRTUAL_HOST)
+                .forEach(each -> points.add(value.applyAsLong(each), usage.resource().label(), each.holder().name())));
+    }
+}

@@ -1,0 +1,64 @@
+package io.sluicemq.security;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.ExternalLogin;
+import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.resource.Holder;
+import java.net.InetAddress;
+import java.nio.ByteBuffer;
+import java.util.HexFormat;
+
+/**
+ * Credentials as the {@link LoginThrottle} and the {@link VerificationQueue} see them. Equal attempts of a local user
+ * have the same outcome.
+ *
+ * @param source the IPv4 address or the IPv6 /64 prefix
+ * @param user the claimed name
+ * @param fingerprint a hash of the credentials and the version of the accounts, with a per-process key
+ * @param bytes the size of the credentials
+ */
+record LoginAttempt(String source, boolean loopback, String user, long fingerprint, int bytes) {
+
+    private static final byte[] KEY = DecoyScramKeyGenerator.newSecret();
+    private static final int IPV6_PREFIX_BYTES = 8;
+
+    /** @param context whatever else decides the outcome, such as the mechanism that parses the credentials */
+    static LoginAttempt of(Peer peer, String user, byte[] credentials, String context) {
+        return new LoginAttempt(source(peer), peer.loopback(), user, hash(hash(credentials) + " " + context),
+                credentials.length);
+    }
+
+    /** Operators see this name, and a client may have sent anything in its place. */
+    Holder holder() {
+        return Holder.source(source)
+                .user(user.isEmpty() || ExternalLogin.isToken(user) ? "(token)" : LogSanitizer.sanitize(user));
+    }
+
+    /** Returns a hash whose collisions a client cannot provoke. */
+    static long hash(String text) {
+        return hash(text.getBytes(UTF_8));
+    }
+
+    private static long hash(byte[] bytes) {
+        return ByteBuffer.wrap(ScramHash.SHA_256.hmac(KEY, bytes)).getLong();
+    }
+
+    private static String source(Peer peer) {
+        String address = peer.address();
+        int port = address.lastIndexOf(':');
+        String host = port < 0 ? address : address.substring(0, port);
+        if (!host.startsWith("[")) {
+            return host;
+        }
+        try {
+            byte[] bytes = InetAddress.ofLiteral(host.substring(1, host.length() - 1)).getAddress();
+            return bytes.length == 4
+                    ? host
+                    : HexFormat.of().formatHex(bytes, 0, IPV6_PREFIX_BYTES).replaceAll("....", "$0:") + ":/64";
+        } catch (IllegalArgumentException e) {
+            return host; // tests use addresses that are not IP literals
+        }
+    }
+}

@@ -1,0 +1,66 @@
+package io.sluicemq.interop.contract;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchException;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.server.SluiceMQ;
+import jakarta.jms.JMSException;
+import jakarta.jms.MessageConsumer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** A transaction that receives more messages than the broker can keep unacknowledged ends with an error. */
+@Tag("full")
+class LargeTransactedReceiveTest {
+
+    private static final int COUNT = 30_000;
+
+    @ParameterizedTest
+    @EnumSource(names = {"QPID_JMS", "ARTEMIS", "QPID_0_10", "ACTIVEMQ_6"})
+    void shouldNameTheLimitAndRequeueTheMessages(ContractClient client, @TempDir Path directory) throws Exception {
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "limits: {message-memory: 12MiB}");
+        try (SluiceMQ server = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+                var admin = RabbitMqContractDriver.open(server.amqpPort(), "guest", "guest")) {
+            Channel channel = admin.createChannel();
+            channel.queueDeclare("q", true, false, false, null);
+            channel.confirmSelect();
+            for (int i = 0; i < COUNT; i++) {
+                channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[100]);
+            }
+            channel.waitForConfirmsOrDie();
+            ContractConnection connection = client.driver
+                    .connect(new ContractDriver.Settings(server.amqpPort(), "guest", "guest", "c", false))
+                    .expectFailure();
+            try {
+                assertThat(receiveUntilError(client, connection)).hasStackTraceContaining("limits.message-memory");
+            } finally {
+                connection.close();
+            }
+            ContractFixture.eventually(() -> assertThat(channel.messageCount("q")).isEqualTo(COUNT));
+        }
+    }
+
+    private static Exception receiveUntilError(ContractClient client, ContractConnection connection) throws Exception {
+        JmsContractSession session = (JmsContractSession) connection.session(ContractSession.AckMode.TRANSACTED);
+        MessageConsumer consumer = session.jms
+                .createConsumer(session.resolve(new ContractDestination(ContractDestination.Kind.QUEUE, "q", null)));
+        int received = 0;
+        try {
+            while (consumer.receive(ContractFixture.TIMEOUT.toMillis()) != null) {
+                assertThat(++received).isLessThan(COUNT);
+            }
+        } catch (JMSException e) {
+            if ((e + " " + e.getCause()).contains("unacknowledged")) {
+                return e;
+            }
+        }
+        // Core cannot send a reason with the end of a consumer.
+        return client == ContractClient.ARTEMIS ? catchException(session.jms::commit) : connection.awaitError();
+    }
+}

@@ -1,0 +1,227 @@
+package io.sluicemq.campaign.noisy;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.clients.RawMqttClient;
+import java.io.BufferedInputStream;
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * A minimal MQTT 3.1.1 or STOMP client over any {@link Transport}. It has no thread and reads only on request, so a
+ * workload can stall thousands of them. Only {@link #close} may be called concurrently.
+ */
+final class DeviceConnection implements AutoCloseable {
+
+    enum Protocol {
+        MQTT, STOMP
+    }
+
+    enum Transport {
+        TCP, TLS, WEBSOCKET, SECURE_WEBSOCKET;
+
+        boolean isEncrypted() {
+            return this == TLS || this == SECURE_WEBSOCKET;
+        }
+    }
+
+    private static final int RECEIVE_BUFFER_BYTES = 8192;
+    private static final int SUBACK = 9;
+
+    private final Socket socket = new Socket();
+    private final boolean mqtt;
+    private final DataInputStream in;
+    private final OutputStream out;
+    private boolean webSocket;
+    private long frameRemaining;
+    private int deliveries;
+
+    DeviceConnection(BrokerEndpoints broker, Protocol protocol, Transport transport) throws IOException {
+        mqtt = protocol == Protocol.MQTT;
+        int port = transport.isEncrypted() ? broker.tlsPort() : broker.port();
+        try {
+            socket.setReceiveBufferSize(RECEIVE_BUFFER_BYTES);
+            socket.setTcpNoDelay(true);
+            socket.setSoLinger(true, 0); // ports in TIME_WAIT would run out
+            socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port));
+            Socket layered = transport.isEncrypted()
+                    ? broker.tls().getSocketFactory().createSocket(socket, "localhost", port, true)
+                    : socket;
+            in = new DataInputStream(new BufferedInputStream(layered.getInputStream()));
+            out = layered.getOutputStream();
+            if (transport == Transport.WEBSOCKET || transport == Transport.SECURE_WEBSOCKET) {
+                upgrade();
+            }
+        } catch (IOException e) {
+            socket.close();
+            throw e;
+        }
+    }
+
+    // ---- requests
+
+    /** @param session the ID of an MQTT session, or empty */
+    void logIn(String user, String password, String session, boolean keepSession) throws IOException {
+        if (mqtt) {
+            write(RawMqttClient.encode(0x10, "MQTT", (byte) 4, (byte) (keepSession ? 0xC0 : 0xC2), 0, session, user,
+                    password));
+        } else {
+            write("CONNECT\naccept-version:1.2\nlogin:" + user + "\npasscode:" + password + "\n\n\0");
+        }
+        await(RawMqttClient.CONNACK, "CONNECTED");
+    }
+
+    /** Sends most of a large login. */
+    void beginLogin() throws IOException {
+        if (mqtt) {
+            write(Arrays.copyOf(RawMqttClient.encode(0x10, "MQTT", (byte) 4, (byte) 2, 0, "x".repeat(15_000)), 14_000));
+        } else {
+            write(IntStream.range(0, 990).mapToObj(i -> "h" + i + ":value\n")
+                    .collect(Collectors.joining("", "CONNECT\n", "")));
+        }
+    }
+
+    /** The deliveries of a reliable MQTT subscription are never acknowledged. */
+    void subscribe(String topic, boolean reliable) throws IOException {
+        if (mqtt) {
+            write(RawMqttClient.encode(0x82, 1, topic, (byte) (reliable ? 1 : 0)));
+        } else {
+            write("SUBSCRIBE\nid:1\nreceipt:1\ndestination:/topic/" + topic + "\n\n\0");
+        }
+        await(SUBACK, "RECEIPT");
+    }
+
+    /** Waits for the confirm if the message is persistent. */
+    void publish(String topic, int bodyBytes, boolean persistent) throws IOException {
+        String body = "x".repeat(bodyBytes);
+        if (mqtt) {
+            write(RawMqttClient.encode(persistent ? 0x32 : 0x30, topic, persistent ? 1 : null, body.getBytes(UTF_8)));
+        } else {
+            write("SEND\ndestination:/topic/" + topic + "\ncontent-length:" + bodyBytes + "\npersistent:" + persistent
+                    + (persistent ? "\nreceipt:1" : "") + "\n\n" + body + "\0");
+        }
+        if (persistent) {
+            await(RawMqttClient.PUBACK, "RECEIPT");
+        }
+    }
+
+    /** Waits for one delivery, which may have arrived before an earlier response. */
+    void receive() throws IOException {
+        if (deliveries > 0) {
+            deliveries--;
+        } else {
+            await(RawMqttClient.PUBLISH, "MESSAGE");
+        }
+    }
+
+    private void await(int packetType, String command) throws IOException {
+        while (!(mqtt ? readPacket(packetType) : readFrame(command))) {
+            deliveries++;
+        }
+    }
+
+    /** Returns false for a delivery that precedes the expected packet. */
+    private boolean readPacket(int expected) throws IOException {
+        int type = read() >> 4;
+        int last = 0;
+        for (int remaining = readVarint(); remaining > 0; remaining--) {
+            last = read();
+        }
+        boolean refused = type == RawMqttClient.CONNACK && last != 0 || type == SUBACK && last >= 0x80;
+        if (refused || type != expected && type != RawMqttClient.PUBLISH) {
+            throw new IOException("the broker sent MQTT packet type " + type + " with code " + last);
+        }
+        return type == expected;
+    }
+
+    private int readVarint() throws IOException {
+        int next = read();
+        return next < 128 ? next : (next & 127) | readVarint() << 7;
+    }
+
+    /** Returns false for a delivery that precedes the expected frame. */
+    private boolean readFrame(String expected) throws IOException {
+        String frame = readUntil("\0").stripLeading();
+        if (!frame.startsWith(expected) && !frame.startsWith("MESSAGE")) {
+            throw new IOException("the broker sent " + frame);
+        }
+        return frame.startsWith(expected);
+    }
+
+    // ---- bytes, in WebSocket frames if necessary (RFC 6455 §5.2)
+
+    private void upgrade() throws IOException {
+        write("""
+                GET /ws HTTP/1.1
+                Host: localhost
+                Upgrade: websocket
+                Connection: Upgrade
+                Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==
+                Sec-WebSocket-Version: 13
+                Sec-WebSocket-Protocol: %s
+
+                """.formatted(mqtt ? "mqtt" : "v12.stomp").replace("\n", "\r\n"));
+        String response = readUntil("\r\n\r\n");
+        if (!response.startsWith("HTTP/1.1 101")) {
+            throw new IOException("the broker refused the WebSocket: " + response);
+        }
+        webSocket = true;
+    }
+
+    private void write(String text) throws IOException {
+        write(text.getBytes(UTF_8));
+    }
+
+    private void write(byte[] bytes) throws IOException {
+        if (!webSocket) {
+            out.write(bytes);
+            return;
+        }
+        ByteBuffer frame = ByteBuffer.allocate(14 + bytes.length).put((byte) 0x82);
+        if (bytes.length < 126) {
+            frame.put((byte) (0x80 | bytes.length));
+        } else if (bytes.length < 1 << 16) {
+            frame.put((byte) 0xFE).putShort((short) bytes.length);
+        } else {
+            frame.put((byte) 0xFF).putLong(bytes.length);
+        }
+        frame.putInt(0).put(bytes); // this mask leaves the payload unchanged
+        out.write(frame.array(), 0, frame.position());
+    }
+
+    private String readUntil(String end) throws IOException {
+        StringBuilder text = new StringBuilder();
+        while (text.indexOf(end, text.length() - end.length()) < 0) {
+            text.append((char) read());
+        }
+        return text.toString();
+    }
+
+    private int read() throws IOException {
+        while (webSocket && frameRemaining == 0) {
+            if ((in.readUnsignedByte() & 8) != 0) {
+                throw new IOException("the broker sent a WebSocket control frame");
+            }
+            int length = in.readUnsignedByte();
+            frameRemaining = length < 126 ? length : length == 126 ? in.readUnsignedShort() : in.readLong();
+        }
+        if (webSocket) {
+            frameRemaining--;
+        }
+        return in.readUnsignedByte();
+    }
+
+    /** Resets the connection, which also ends a blocked read or write. */
+    @Override
+    public void close() throws IOException {
+        socket.close();
+    }
+}

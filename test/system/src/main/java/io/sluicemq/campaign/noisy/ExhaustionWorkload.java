@@ -1,0 +1,206 @@
+package io.sluicemq.campaign.noisy;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.campaign.noisy.ExhaustionPlan.Noise;
+import io.sluicemq.campaign.noisy.WorkloadClients.ClientTask;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Executes an {@link ExhaustionPlan} as the user {@link #USER}, and then removes what it has stored.
+ *
+ * <p>The broker may refuse, block or disconnect these clients. Only the first operation of each kind must succeed, which
+ * shows that the noise is real and that the broker has recovered from the previous workload.
+ */
+final class ExhaustionWorkload {
+
+    /** This is also the password. */
+    static final String USER = "noisy";
+
+    /** How long all kinds overlap. A bystander that they block must reach its limit of one second. */
+    private static final Duration HOLD = Duration.ofMillis(1200);
+    private static final Duration BLOCKED = Duration.ofMillis(500);
+    /** The broker may admit a flood of connections slowly, once they have used their share. */
+    private static final Duration CONNECTING = Duration.ofSeconds(4);
+    private static final String ABANDONED = "abandoned";
+    private static final int STORM_CLIENTS = 16;
+    private static final int PRODUCERS = 8;
+
+    private final ExhaustionPlan plan;
+    private final BrokerEndpoints broker;
+    private final WorkloadClients clients;
+    private final List<AutoCloseable> connections = new ArrayList<>();
+    private final List<ClientTask> cleanups = new ArrayList<>();
+    private final List<Future<Void>> tasks = new ArrayList<>();
+    private volatile boolean stopping;
+
+    ExhaustionWorkload(ExhaustionPlan plan, BrokerEndpoints broker, WorkloadClients clients) {
+        this.plan = plan;
+        this.broker = broker;
+        this.clients = clients;
+    }
+
+    void run() throws Exception {
+        for (Noise noise : plan.noises()) {
+            start(noise);
+            clients.recordProgress();
+        }
+        Thread.sleep(HOLD);
+        stopping = true;
+        for (AutoCloseable connection : connections.reversed()) {
+            connection.close();
+        }
+        WorkloadClients.awaitAll(tasks);
+        for (ClientTask cleanup : cleanups) {
+            cleanup.run();
+        }
+    }
+
+    private void start(Noise noise) throws Exception {
+        switch (noise.kind()) {
+            case STALLED_READERS -> {
+                DeviceConnection producer = logIn(noise);
+                repeat(noise.connections(), () -> logIn(noise).subscribe("stalled", false));
+                untilDisconnected(() -> producer.publish("stalled", 10_000, false));
+            }
+            case SILENT_SOCKETS -> repeat(noise.connections(), () -> open(noise));
+            case UNFINISHED_LOGINS -> repeat(noise.connections(), () -> open(noise).beginLogin());
+            case IDLE_HTTP_SOCKETS -> repeat(noise.connections(), () -> {
+                SocketChannel socket = SocketChannel.open();
+                connections.add(socket);
+                socket.configureBlocking(false); // a full backlog would delay the workload by seconds
+                socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), broker.httpPort()));
+            });
+            case RECONNECT_STORM -> startStorm(noise, USER);
+            case OLD_PASSWORD -> startStorm(noise, "old");
+            case FLOOD -> startFlood(noise);
+            case ABANDONED_SUBSCRIPTION -> fillDisk(noise);
+        }
+    }
+
+    private void startStorm(Noise noise, String password) throws IOException {
+        logIn(noise);
+        for (int i = 0; i < STORM_CLIENTS; i++) {
+            untilDisconnected(() -> succeeds(() -> {
+                try (var connection = new DeviceConnection(broker, noise.protocol(), noise.transport())) {
+                    connection.logIn(USER, password, "", false);
+                }
+            }));
+        }
+    }
+
+    private void startFlood(Noise noise) throws Exception {
+        DeviceConnection consumer = logIn(noise);
+        consumer.subscribe("flood", false);
+        untilDisconnected(consumer::receive);
+        for (DeviceConnection producer : producers(noise)) {
+            untilDisconnected(() -> producer.publish("flood", 100, false));
+        }
+    }
+
+    /** Publishes to an offline MQTT session, or to a queue without a consumer, until the confirms stop. */
+    private void fillDisk(Noise noise) throws Exception {
+        if (noise.protocol() == DeviceConnection.Protocol.MQTT) {
+            try (DeviceConnection subscriber = open(noise)) {
+                subscriber.logIn(USER, USER, ABANDONED, true);
+                subscriber.subscribe(ABANDONED, true);
+            }
+            cleanups.add(() -> {
+                try (DeviceConnection subscriber = open(noise)) {
+                    subscriber.logIn(USER, USER, ABANDONED, false);
+                }
+            });
+        } else {
+            try (Connection owner = connectAmqp()) {
+                Channel channel = owner.createChannel();
+                channel.queueDeclare(ABANDONED, true, false, false, null);
+                channel.queueBind(ABANDONED, "amq.topic", ABANDONED);
+            }
+            cleanups.add(() -> {
+                try (Connection owner = connectAmqp()) {
+                    owner.createChannel().queueDelete(ABANDONED);
+                }
+            });
+        }
+        List<DeviceConnection> producers = producers(noise);
+        producers.getFirst().publish(ABANDONED, 1, true);
+        clients.recordProgress();
+        for (DeviceConnection producer : producers) {
+            untilDisconnected(() -> {
+                producer.publish(ABANDONED, plan.seed() % 3 == 0 ? 1 << 20 : 100_000, true);
+                clients.recordProgress();
+            });
+        }
+        while (clients.idleTime().compareTo(BLOCKED) < 0) {
+            Thread.sleep(WorkloadClients.RECEIVE_MILLIS);
+        }
+    }
+
+    // ---- clients
+
+    private Connection connectAmqp() throws IOException, TimeoutException {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(broker.port());
+        factory.setUsername(USER);
+        factory.setPassword(USER);
+        factory.setHandshakeTimeout(60_000);
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection();
+    }
+
+    private DeviceConnection open(Noise noise) throws IOException {
+        DeviceConnection connection = new DeviceConnection(broker, noise.protocol(), noise.transport());
+        connections.add(connection);
+        return connection;
+    }
+
+    private DeviceConnection logIn(Noise noise) throws IOException {
+        DeviceConnection connection = open(noise);
+        connection.logIn(USER, USER, "", false);
+        return connection;
+    }
+
+    private List<DeviceConnection> producers(Noise noise) throws Exception {
+        List<DeviceConnection> producers = new ArrayList<>();
+        repeat(PRODUCERS, () -> producers.add(logIn(noise)));
+        return producers;
+    }
+
+    private void repeat(int times, ClientTask operation) throws Exception {
+        operation.run();
+        long deadline = System.nanoTime() + CONNECTING.toNanos();
+        for (int i = 1; i < times && deadline - System.nanoTime() > 0; i++) {
+            succeeds(operation);
+            clients.recordProgress();
+        }
+    }
+
+    /** Repeats an operation on its own thread, at most until the workload ends. */
+    private void untilDisconnected(ClientTask operation) {
+        tasks.add(clients.start(() -> {
+            boolean connected = true;
+            while (connected && !stopping) {
+                connected = succeeds(operation);
+            }
+        }));
+    }
+
+    private static boolean succeeds(ClientTask operation) throws Exception {
+        try {
+            operation.run();
+            return true;
+        } catch (IOException refusedOrDisconnected) {
+            return false;
+        }
+    }
+}

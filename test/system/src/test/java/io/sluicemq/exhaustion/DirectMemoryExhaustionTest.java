@@ -1,0 +1,114 @@
+package io.sluicemq.exhaustion;
+
+import static io.sluicemq.exhaustion.ExhaustedBroker.GREEDY;
+import static io.sluicemq.exhaustion.ExhaustedBroker.TIMEOUT;
+import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
+import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.process.BrokerProcess;
+import java.io.IOException;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Subscribers stop reading, while another subscriber of the same user and topic continues. */
+class DirectMemoryExhaustionTest {
+
+    private static ExhaustedBroker start(int directMebibytes) throws Exception {
+        return ExhaustedBroker.start(
+                BrokerProcess.probed(256).jvmOptions("-XX:MaxDirectMemorySize=" + directMebibytes + "m"), "");
+    }
+
+    @Test
+    @Tag("full")
+    @Exhausts(resource = Resource.DIRECT_MEMORY, by = MANY_SMALL_HOLDERS)
+    void shouldKeepManyStalledSubscribersWithinTheLimit() throws Exception {
+        assertStalledSubscribersFit(32, 130, 10_000);
+    }
+
+    /** The output of one connection has a limit of its own, so it takes a few to reach the shared one. */
+    @Test
+    @Tag("extended")
+    @Exhausts(resource = Resource.DIRECT_MEMORY, by = ONE_LARGE_HOLDER)
+    void shouldKeepTheLargestBuffersWithinTheLimit() throws Exception {
+        assertStalledSubscribersFit(32, 12, 120_000);
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldKeepFifteenHundredStalledSubscribersWithinTheDefaultLimit() throws Exception {
+        assertStalledSubscribersFit(256, 1500, 10_000);
+    }
+
+    private static void assertStalledSubscribersFit(int directMebibytes, int count, int messageBytes) throws Exception {
+        try (ExhaustedBroker broker = start(directMebibytes)) {
+            try (StalledSockets stalled = new StalledSockets()) {
+                subscribe(broker, stalled, count);
+                publishAndReceive(broker, messageBytes);
+
+                broker.assertIsolated(Resource.DIRECT_MEMORY, "user 'greedy'");
+                assertThat(broker.process().log()).noneMatch(line -> line.matches(".*SMQ200[58].*"));
+            }
+            broker.assertRecovered(Resource.DIRECT_MEMORY);
+        }
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldCloseStalledSubscribersIfOneMessageForEachDoesNotFit() throws Exception {
+        try (ExhaustedBroker broker = start(32)) {
+            try (StalledSockets stalled = new StalledSockets()) {
+                subscribe(broker, stalled, 300);
+                publishAndReceive(broker, 120_000);
+
+                broker.assertServed(ExhaustedBroker.BYSTANDER, "/");
+                ExhaustedBroker.eventually().untilAsserted(() -> assertThat(broker.process().log())
+                        .anyMatch(line -> line.contains("SMQ2008") && line.contains("user 'greedy'")));
+                assertThat(broker.process().log()).noneMatch(line -> line.contains("SMQ2005"));
+            }
+            broker.assertRecovered(Resource.DIRECT_MEMORY);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldRefuseToStartWithTooLittleDirectMemory() {
+        assertThatThrownBy(() -> start(8).close()).hasMessageContaining("raise -XX:MaxDirectMemorySize");
+    }
+
+    /** Alternates between MQTT and STOMP, and between TCP and WebSocket. */
+    private static void subscribe(ExhaustedBroker broker, StalledSockets stalled, int count) throws IOException {
+        for (int i = 0; i < count; i++) {
+            boolean mqtt = i % 2 == 0;
+            String request = mqtt
+                    ? packet(0x10, "MQTT", (byte) 4, (byte) 0xC2, 0, "stalled" + i, GREEDY, GREEDY)
+                            + packet(0x82, 1, "news", (byte) 0)
+                    : "CONNECT\nlogin:greedy\npasscode:greedy\n\n\0SUBSCRIBE\ndestination:/topic/news\nreceipt:1\n\n\0";
+            StalledSockets.readThrough(
+                    stalled.open(broker.port(), i % 4 < 2 ? request : StalledSockets.inWebSocket(request)),
+                    mqtt ? packet(0x90, 1, (byte) 0) : "RECEIPT");
+        }
+    }
+
+    private static String packet(int first, Object... fields) {
+        return new String(RawMqttClient.encode(first, fields), ISO_8859_1);
+    }
+
+    /** Sends more than the kernel and the broker buffer for one subscriber. */
+    private static void publishAndReceive(ExhaustedBroker broker, int messageBytes) throws IOException {
+        try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT);
+                RawMqttClient healthy = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
+            publisher.connect("publisher", true, "", null, "guest", "guest");
+            healthy.connect("healthy", true, "", null, GREEDY, GREEDY);
+            healthy.subscribe("news", 0, "");
+            for (int sent = 0; sent < 1_000_000; sent += messageBytes) {
+                publisher.publish("news", 0, 0, "", new byte[messageBytes]);
+                assertThat(healthy.expect(RawMqttClient.PUBLISH).body()).hasSize(messageBytes);
+            }
+        }
+    }
+}

@@ -1,0 +1,145 @@
+package io.sluicemq.exhaustion;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.Delivery;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.management.http.flow.ResourceReport;
+import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.testkit.ChildJvm;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.awaitility.core.ConditionFactory;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * A broker process of which a test exhausts one resource. The test acts as the user {@link #GREEDY}, calls
+ * {@link #assertIsolated}, releases the resource and calls {@link #assertRecovered}.
+ *
+ * <p>Each user's password is its name. All may use the virtual hosts {@code /} and {@code other}.
+ */
+final class ExhaustedBroker implements AutoCloseable {
+
+    static final String GREEDY = "greedy";
+    static final String BYSTANDER = "bystander";
+    static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static final String USERS = """
+            virtual-hosts: [/, other]
+            users:
+              - {name: guest, password: guest, role: administrator}
+              - {name: greedy, password: greedy}
+              - {name: bystander, password: bystander}
+            """;
+
+    private final BrokerProcess process;
+
+    private ExhaustedBroker(BrokerProcess process) {
+        this.process = process;
+    }
+
+    /** @param config follows the list of users, so it may begin with further users */
+    static ExhaustedBroker start(BrokerProcess.Builder builder, String config)
+            throws IOException, InterruptedException {
+        return new ExhaustedBroker(builder.jvmOptions(ChildJvm.QUICK_JIT).http().config(USERS + config).start());
+    }
+
+    BrokerProcess process() {
+        return process;
+    }
+
+    int port() {
+        return process.port();
+    }
+
+    /** Opens an AMQP 0-9-1 connection. */
+    Connection connect(String user, String virtualHost) throws IOException, TimeoutException {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(port());
+        factory.setUsername(user);
+        factory.setPassword(user);
+        factory.setVirtualHost(virtualHost);
+        factory.setAutomaticRecoveryEnabled(false);
+        factory.setHandshakeTimeout((int) TIMEOUT.toMillis());
+        factory.setChannelRpcTimeout((int) TIMEOUT.toMillis());
+        return factory.newConnection();
+    }
+
+    /** Returns the usage and the largest holders that {@code why} reports. */
+    ResourceReport.Entry usage(Resource resource) throws IOException {
+        return why("?resources=true", resource).getFirst();
+    }
+
+    /** Returns the descriptions of the holders that {@code why} reports at their limit. */
+    List<String> limitedHolders(Resource resource) throws IOException {
+        return why("", resource).stream().flatMap(each -> each.holders().stream())
+                .filter(ResourceReport.HolderEntry::limited).map(ResourceReport.HolderEntry::description).toList();
+    }
+
+    private List<ResourceReport.Entry> why(String query, Resource resource) throws IOException {
+        return ResourceReport.fromJson(JsonMapper.shared().readTree(process.httpGet("/api/why" + query))).resources()
+                .stream().filter(each -> each.resource().equals(resource.label())).toList();
+    }
+
+    static ConditionFactory eventually() {
+        return await().atMost(TIMEOUT).pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(50));
+    }
+
+    /**
+     * Waits until {@code why} names a holder at its limit, and then checks the probe, the metric and a bystander in each
+     * virtual host.
+     *
+     * @param holder a part of the description, such as {@code user 'greedy'}
+     */
+    void assertIsolated(Resource resource, String holder) throws Exception {
+        eventually().untilAsserted(() -> assertThat(limitedHolders(resource)).as("%s", usage(resource))
+                .anyMatch(each -> each.contains(holder)));
+        process.httpGet("/health/live");
+        assertThat(process.httpGet("/metrics")).contains("sluicemq_resource_used{resource=\"" + resource.label());
+        assertServed(BYSTANDER, "/");
+        assertServed(BYSTANDER, "other");
+    }
+
+    /** Waits until no holder is at its limit, and checks that the broker serves {@link #GREEDY} again. */
+    void assertRecovered(Resource resource) throws Exception {
+        eventually().untilAsserted(() -> assertThat(limitedHolders(resource)).isEmpty());
+        assertServed(GREEDY, "/");
+        assertThat(process.failedTasks()).isZero();
+        assertThat(process.log()).noneMatch(line -> line.contains("OutOfMemoryError"));
+    }
+
+    /** Checks that a user can connect, declare, publish persistently, consume, acknowledge and delete. */
+    void assertServed(String user, String virtualHost) throws Exception {
+        Connection connection = connect(user, virtualHost);
+        try {
+            Channel channel = connection.createChannel();
+            String queue = channel.queueDeclare("probe." + user, true, false, false, null).getQueue();
+            channel.confirmSelect();
+            channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, new byte[1024]);
+            assertThat(channel.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+            CompletableFuture<Delivery> received = new CompletableFuture<>();
+            channel.basicConsume(queue, (_, delivery) -> received.complete(delivery), _ -> {});
+            Delivery delivery = received.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            assertThat(delivery.getBody()).hasSize(1024);
+            channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
+            channel.queueDelete(queue);
+        } finally {
+            connection.abort((int) TIMEOUT.toMillis());
+        }
+    }
+
+    @Override
+    public void close() {
+        process.close();
+    }
+}

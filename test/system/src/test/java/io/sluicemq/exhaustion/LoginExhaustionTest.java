@@ -1,0 +1,108 @@
+package io.sluicemq.exhaustion;
+
+import static io.sluicemq.exhaustion.Exhausts.By.MANY_SMALL_HOLDERS;
+import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.security.HashedPassword;
+import io.sluicemq.testkit.TcpProxy;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.SocketException;
+import java.time.Duration;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** One client fills a queue of logins, with a few large passwords or with many small ones. */
+@Tag("full")
+class LoginExhaustionTest {
+
+    private static final int SERVER_UNAVAILABLE = 0x88;
+
+    /** The throttle would end the flood after 20 hashes, which is before the checks. */
+    private static final String NO_THROTTLE = "limits: {max-login-failures: 1000000}\n";
+
+    @ParameterizedTest
+    @ValueSource(ints = {14_000, 1})
+    @Exhausts(resource = Resource.PASSWORD_HASHING, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    void shouldHashThePasswordsOfOtherUsers(int passwordBytes) throws Exception {
+        String hash = HashedPassword.ofConfigured("hashed").exported().replace("scram:", "");
+        try (ExhaustedBroker broker = ExhaustedBroker.start(BrokerProcess.probed(128).temporaryData(), """
+                  - {name: hashed, hashing-algorithm: scram, password-hash: '%s'}
+                  - {name: flood, hashing-algorithm: scram, password-hash: '%s'}
+                """.formatted(hash, hash.replace("4096:", "100000:")) + NO_THROTTLE)) {
+            duringFlood(broker, passwordBytes, () -> {
+                broker.assertIsolated(Resource.PASSWORD_HASHING, "user 'flood' at source address '127.0.0.1'");
+                broker.assertServed("hashed", "/");
+            });
+            broker.assertRecovered(Resource.PASSWORD_HASHING);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {14_000, 1})
+    @Exhausts(resource = Resource.IDENTITY_PROVIDER_LOGINS, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    void shouldServeLocalUsersWhileLoginsWaitForTheDirectory(int passwordBytes) throws Exception {
+        Resource resource = Resource.IDENTITY_PROVIDER_LOGINS;
+        try (ServerSocket silent = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
+                TcpProxy directory = TcpProxy.to(silent.getLocalPort());
+                ExhaustedBroker broker = ExhaustedBroker.start(BrokerProcess.probed(128).temporaryData(), """
+                        ldap: {urls: ['ldap://127.0.0.1:%d'], start-tls: false, timeout: 1m, bind-dn: cn=service,
+                               bind-password: secret, user-base: dc=test, group-base: dc=test}
+                        """.formatted(directory.port()))) {
+            duringFlood(broker, passwordBytes, () -> broker.assertIsolated(resource, "user 'flood'"));
+            assertThat(logIn(broker, "x".repeat(passwordBytes), ExhaustedBroker.TIMEOUT).reason())
+                    .isEqualTo(SERVER_UNAVAILABLE);
+
+            directory.forwardTo(0);
+            directory.reset();
+
+            broker.assertRecovered(resource);
+            ExhaustedBroker.eventually().until(() -> broker.usage(resource).used() == 0);
+        }
+    }
+
+    private interface Checks {
+        void run() throws Exception;
+    }
+
+    /** The client does not wait for its results, and its logins keep their places. Eight share each hash. */
+    private static void duringFlood(ExhaustedBroker broker, int passwordBytes, Checks checks) throws Exception {
+        AtomicBoolean flooding = new AtomicBoolean(true);
+        try (ExecutorService thread = Executors.newSingleThreadExecutor()) {
+            Future<?> flood = thread.submit(() -> {
+                for (int i = 0; flooding.get(); i++) {
+                    logIn(broker, "x".repeat(passwordBytes) + i / 8, Duration.ofMillis(1));
+                }
+                return null;
+            });
+            try {
+                checks.run();
+            } finally {
+                flooding.set(false);
+            }
+            flood.get();
+        }
+    }
+
+    /** Returns null if the broker does not respond in time, or closes the connection to make room for another. */
+    private static RawMqttClient.Packet logIn(ExhaustedBroker broker, String password, Duration wait)
+            throws IOException {
+        try (RawMqttClient client = new RawMqttClient(broker.port(), 5, ExhaustedBroker.TIMEOUT)) {
+            client.writeConnect("", true, "", null, "flood", password);
+            return client.poll((int) wait.toMillis());
+        } catch (EOFException | SocketException closed) {
+            return null;
+        }
+    }
+}

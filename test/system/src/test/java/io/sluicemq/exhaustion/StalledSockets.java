@@ -1,0 +1,54 @@
+package io.sluicemq.exhaustion;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Sockets that send a few bytes and then neither read nor write. Strings have one character per byte. */
+final class StalledSockets implements AutoCloseable {
+
+    private static final String UPGRADE =
+            "GET / HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                    + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n";
+
+    private final List<Socket> sockets = new ArrayList<>();
+
+    Socket open(int port, String bytes) throws IOException {
+        Socket socket = new Socket();
+        sockets.add(socket);
+        socket.setReceiveBufferSize(2048);
+        socket.setSoTimeout((int) ExhaustedBroker.TIMEOUT.toMillis());
+        socket.connect(new InetSocketAddress("127.0.0.1", port));
+        socket.getOutputStream().write(bytes.getBytes(ISO_8859_1));
+        return socket;
+    }
+
+    /** Returns an upgrade request and one frame with a mask of zero. */
+    static String inWebSocket(String payload) {
+        return UPGRADE + (char) 0x82 + (char) 0xFE + (char) (payload.length() >> 8) + (char) (payload.length() & 0xFF)
+                + "\0\0\0\0" + payload;
+    }
+
+    static void readThrough(Socket socket, String expected) throws IOException {
+        StringBuilder received = new StringBuilder();
+        byte[] buffer = new byte[512];
+        while (received.indexOf(expected) < 0) {
+            int count = socket.getInputStream().read(buffer);
+            if (count < 0) {
+                throw new IOException("the broker closed the socket after sending: " + received);
+            }
+            received.append(new String(buffer, 0, count, ISO_8859_1));
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (Socket socket : sockets) {
+            socket.close();
+        }
+    }
+}

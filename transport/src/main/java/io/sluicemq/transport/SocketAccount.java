@@ -1,0 +1,278 @@
+package io.sluicemq.transport;
+
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.ConnectionTable;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import java.util.Objects;
+import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one socket holds of the {@link SocketBudget}. It closes its connection if others need that more. After
+ * {@link #attach}, it belongs to the connection's loop.
+ */
+@LoopOwned
+final class SocketAccount {
+
+    /** A handshake of this size continues even if the memory for handshakes is exhausted. */
+    private static final int SMALL_HANDSHAKE_BYTES = 4 << 10;
+
+    /** No protocol decodes more before the login. Further input waits in direct memory. */
+    private static final int MAX_HANDSHAKE_BYTES = 128 << 10;
+
+    /** More than a login over TLS and WebSocket needs. A client cannot avoid eviction by sending pings. */
+    private static final int MAX_HANDSHAKE_STEPS = 12;
+
+    /** Input is charged in whole blocks, so that the partial frame after an ordinary read takes no lock. */
+    private static final int INPUT_BLOCK_BYTES = 4 << 10;
+
+    /** Blocked producers are closed last: only if their input keeps the consumers that could unblock them waiting. */
+    private static final int MAX_BLOCKED_STALLS = 15;
+
+    private final SocketBudget budget;
+    private final boolean accepted;
+    private final Runnable onMemoryAvailable = () -> post(() -> connection().scheduleFlush());
+    private @Nullable NettyConnection connection;
+    private boolean closed;
+
+    /** Null after the login, and for an outbound connection. */
+    private ConnectionTable.@Nullable Entry handshake;
+    private long handshakeBytes;
+    private int handshakeSteps;
+    private boolean awaitsBroker;
+
+    /** Null until the login. */
+    private @Nullable Share descriptor;
+
+    private Share memory;
+    private long outputBytes;
+    private long inputBytes;
+    private boolean progressed;
+    private int stalls;
+    private Loop.@Nullable Timer stallTimer;
+
+    SocketAccount(SocketBudget budget, Holder source, ConnectionTable.@Nullable Entry handshake) {
+        this.budget = budget;
+        this.memory = budget.buffers.share(source);
+        this.handshake = handshake;
+        this.accepted = handshake != null;
+    }
+
+    void attach(NettyConnection owner) {
+        connection = owner;
+        onHandshakeStep();
+    }
+
+    private NettyConnection connection() {
+        return Objects.requireNonNull(connection);
+    }
+
+    /** May be called on any thread. */
+    private void post(Runnable task) {
+        try {
+            connection().loop().execute(task);
+        } catch (RejectedExecutionException e) {
+            // A loop closes its connections when it stops.
+        }
+    }
+
+    // ---- before the login
+
+    /** Restarts the time within which the client must continue its handshake. */
+    void onHandshakeStep() {
+        if (handshake != null && !awaitsBroker && handshakeSteps < MAX_HANDSHAKE_STEPS) {
+            handshakeSteps++;
+            handshake.awaitClient(this::onEvicted);
+        }
+    }
+
+    void onPaused(boolean paused) {
+        if (handshake != null && paused != awaitsBroker) {
+            awaitsBroker = paused;
+            if (paused) {
+                handshake.awaitBroker();
+            } else {
+                handshake.awaitClient(this::onEvicted);
+            }
+        }
+    }
+
+    private void onEvicted() {
+        post(() -> connection().loop().scheduleTimeout(0, () -> {
+            if (handshake != null && handshake.isEvicted()) {
+                abort(LogEvent.UNAUTHENTICATED_LIMIT, "it is idle, and there are too many unauthenticated connections");
+            }
+        }));
+    }
+
+    /** Charges what a protocol or TLS may have decoded from the bytes that the socket has received in total. */
+    void onReceived(long totalBytes) {
+        if (handshake != null) {
+            long growth = Math.min(totalBytes, MAX_HANDSHAKE_BYTES) - handshakeBytes;
+            handshakeBytes += growth;
+            if (growth > 0 && !handshake.grow(2 * growth) && handshakeBytes > SMALL_HANDSHAKE_BYTES) {
+                abort(LogEvent.UNAUTHENTICATED_LIMIT, "the memory for unauthenticated connections is exhausted");
+            }
+        }
+    }
+
+    /** Replaces the address of a proxy or follower by that of its client. */
+    void setSource(String address) {
+        if (handshake != null) {
+            handshake.moveTo(address);
+            moveMemory(Holder.source(address));
+        }
+    }
+
+    // ---- the login
+
+    /** Returns null, or the reason why the user cannot have this connection. */
+    @Nullable
+    String chargeTo(Holder user) {
+        Share next = budget.descriptors.share(user);
+        if (closed || next.equals(descriptor)) {
+            return null;
+        }
+        if (!next.tryAcquire(1)) {
+            String reason = user + " has used its share of file descriptors with " + next.used() + " connections";
+            budget.log(LogEvent.DESCRIPTOR_LIMIT, connection().name(), "Connection refused: " + reason);
+            return reason + "; try again later";
+        }
+        if (descriptor != null) {
+            descriptor.release(1);
+        }
+        descriptor = next;
+        moveMemory(user);
+        return null;
+    }
+
+    void onLoggedIn() {
+        if (handshake != null) {
+            handshake.remove(true);
+            handshake = null;
+            if (descriptor == null) { // another shard, or a client whose user only the leader knows
+                descriptor = budget.descriptors.share(memory.holder());
+                descriptor.acquire(1);
+            }
+        }
+    }
+
+    void shareHolderOf(SocketAccount other) {
+        moveMemory(other.memory.holder());
+    }
+
+    // ---- direct memory
+
+    private void moveMemory(Holder holder) {
+        memory.release(outputBytes + inputBytes);
+        memory = budget.buffers.share(holder);
+        memory.acquire(outputBytes + inputBytes);
+    }
+
+    int windowBytes() {
+        return budget.windowBytes();
+    }
+
+    /** Returns whether more output may follow the bytes that have not been passed to the socket yet. */
+    boolean allowsOutput(int unflushedBytes) {
+        return outputBytes + unflushedBytes < budget.windowBytes() && !isExhausted();
+    }
+
+    /** Returns whether the holder has no memory left. The connection is then flushed when that changes. */
+    boolean isExhausted() {
+        if (!budget.isNearlyFull() || closed || memory.fitsOrWait(1, onMemoryAvailable)) {
+            return false;
+        }
+        budget.onExhausted(memory.holder(), connection().loop().nanoTime());
+        return true;
+    }
+
+    boolean hasUnsentOutput() {
+        return outputBytes > 0;
+    }
+
+    /** Charges a buffer that the socket could not take at once, or releases it if the argument is negative. */
+    void addOutput(long deltaBytes) {
+        if (!closed) {
+            progressed |= deltaBytes < 0 || (outputBytes == 0 && stallTimer != null);
+            outputBytes += deltaBytes;
+            charge(deltaBytes);
+        }
+    }
+
+    /** Sets the size of the buffers that hold unprocessed input. */
+    void setInput(long bytes) {
+        long delta = bytes - bytes % INPUT_BLOCK_BYTES - inputBytes;
+        if (delta != 0 && !closed) {
+            inputBytes += delta;
+            charge(delta);
+        }
+    }
+
+    /** Input is no progress for a client that does not read, because it may still send heartbeats. */
+    void onInputConsumed() {
+        progressed |= outputBytes == 0;
+    }
+
+    private void charge(long deltaBytes) {
+        budget.charge(memory, deltaBytes);
+        watchForStall();
+    }
+
+    private void watchForStall() {
+        if (stallTimer == null && outputBytes + inputBytes > 0) {
+            progressed = false;
+            stallTimer = connection().loop().scheduleTimeout(SocketBudget.STALL_NANOS, this::checkStall);
+        }
+    }
+
+    private void checkStall() {
+        stallTimer = null;
+        boolean stalled = !progressed && outputBytes + inputBytes > 0
+                && (isExhausted() || budget.wasExhausted(memory.holder(), connection().loop().nanoTime()));
+        stalls = stalled ? stalls + 1 : 0;
+        if (stalled && (outputBytes > 0 || !connection().isBlockedByBroker() || stalls >= MAX_BLOCKED_STALLS)) {
+            abortForMemory();
+        } else {
+            watchForStall();
+        }
+    }
+
+    void abortForMemory() {
+        abort(LogEvent.DIRECT_MEMORY_LIMIT,
+                "it has stalled with " + Resource.Unit.BYTES.format(outputBytes + inputBytes)
+                        + " in its buffers, and " + memory.holder() + " has used its share of direct memory");
+    }
+
+    private void abort(LogEvent event, String reason) {
+        budget.log(event, connection().name(), "Connection closed: " + reason);
+        connection().abort();
+    }
+
+    /** Releases everything. May be called repeatedly. */
+    void close() {
+        if (closed) {
+            return;
+        }
+        closed = true;
+        if (stallTimer != null) {
+            stallTimer.cancel();
+        }
+        budget.buffers.cancelWait(onMemoryAvailable);
+        budget.charge(memory, -outputBytes - inputBytes);
+        outputBytes = 0;
+        inputBytes = 0;
+        if (descriptor != null) {
+            descriptor.release(1);
+        }
+        budget.onClosed(accepted);
+        if (handshake != null) {
+            handshake.remove(false);
+            handshake = null;
+        }
+    }
+}

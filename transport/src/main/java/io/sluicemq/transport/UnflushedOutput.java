@@ -1,0 +1,68 @@
+package io.sluicemq.transport;
+
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayDeque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Bounds the output that the connections of one loop collect within an iteration. A message for thousands of subscribers
+ * would otherwise be copied for all of them before the first copy is sent.
+ */
+@LoopOwned
+final class UnflushedOutput {
+
+    private final long maxBytes;
+    /** The connections whose flush is scheduled, in the order in which the loop runs them. */
+    private final ArrayDeque<NettyConnection> pending = new ArrayDeque<>();
+
+    /** The connection that is writing. Its buffers are counted when another one starts. */
+    private @Nullable NettyConnection current;
+    private long bytes;
+    private boolean sending;
+
+    UnflushedOutput(long maxBytes) {
+        this.maxBytes = maxBytes;
+    }
+
+    void onFlushScheduled(NettyConnection connection) {
+        pending.addLast(connection);
+    }
+
+    void beforeWrite(NettyConnection connection) {
+        NettyConnection previous = current;
+        if (previous == connection || sending) {
+            return;
+        }
+        current = connection;
+        if (previous != null) {
+            bytes += previous.recountUnflushed();
+            if (bytes > maxBytes) {
+                sendAllExcept(previous, connection);
+            }
+        }
+    }
+
+    /** The two latest writers may be on the call stack, and still use their buffers. */
+    private void sendAllExcept(NettyConnection previous, NettyConnection next) {
+        sending = true;
+        try {
+            for (NettyConnection each : List.copyOf(pending)) {
+                if (each != previous && each != next) {
+                    each.sendUnflushed();
+                    bytes += each.recountUnflushed();
+                }
+            }
+        } finally {
+            sending = false;
+        }
+    }
+
+    void onFlushed(NettyConnection connection) {
+        pending.removeFirstOccurrence(connection);
+        bytes += connection.recountUnflushed();
+        if (current == connection) {
+            current = null;
+        }
+    }
+}
