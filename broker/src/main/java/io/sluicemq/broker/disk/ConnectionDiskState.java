@@ -8,15 +8,19 @@ import java.util.function.LongSupplier;
 @LoopOwned
 public final class ConnectionDiskState {
 
+    private final LoopDiskTracker tracker;
     private final Holder holder;
     private final LongSupplier waitingBytes;
     private long uploadedBytes;
+    /** Its size at the last sample. */
+    long sampledBytes;
     private boolean limited;
     /** Its size at the last sample if it {@link #mustDiscard}, and otherwise 0. */
     private long deadlockedBytes;
 
     /** @param waitingBytes the journal space of its blocked publishes and uncommitted messages */
-    public ConnectionDiskState(Holder holder, LongSupplier waitingBytes) {
+    public ConnectionDiskState(LoopDiskTracker tracker, Holder holder, LongSupplier waitingBytes) {
+        this.tracker = tracker;
         this.holder = holder;
         this.waitingBytes = waitingBytes;
     }
@@ -32,6 +36,12 @@ public final class ConnectionDiskState {
     /** Adjusts the size of its incomplete bodies. */
     public void addUploadedBytes(long deltaBytes) {
         uploadedBytes += deltaBytes;
+        onUsageChanged();
+    }
+
+    /** Reports that its journal space has changed. */
+    public void onUsageChanged() {
+        tracker.requestSample();
     }
 
     public long uploadedBytes() {
@@ -55,9 +65,8 @@ public final class ConnectionDiskState {
 
     /** Returns whether the state has changed. */
     boolean update(DiskShares shares) {
-        long bytes = shares.isContended() ? bytes() : 0;
-        boolean nowLimited = shares.isContended() && shares.limits(holder(), bytes, limited);
-        long nowDeadlocked = nowLimited && shares.isDeadlockedBy(bytes) ? bytes : 0;
+        boolean nowLimited = shares.limits(holder, sampledBytes, limited);
+        long nowDeadlocked = nowLimited && shares.isDeadlockedBy(sampledBytes) ? sampledBytes : 0;
         boolean changed = limited != nowLimited || deadlockedBytes != nowDeadlocked;
         limited = nowLimited;
         deadlockedBytes = nowDeadlocked;

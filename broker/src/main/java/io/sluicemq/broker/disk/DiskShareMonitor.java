@@ -73,13 +73,13 @@ public final class DiskShareMonitor {
         return usage.get();
     }
 
-    /** Other programs change the capacity of a large disk all the time, so only a large change is urgent. */
+    /** Other programs change the capacity of a large disk all the time, so a small change matters only near a limit. */
     public void onSpaceChanged() {
         ResourceUsage last = usage();
         if (Math.abs(last.capacity() - journal.space().capacityBytes())
                 > (last.capacity() - last.used()) / STEPS_PER_FREE_SPACE) {
             sampleNow();
-        } else {
+        } else if (anyLimited || sampling) {
             sampleLater();
         }
     }
@@ -141,9 +141,21 @@ public final class DiskShareMonitor {
                 return;
             }
             loops.get(index).loop.execute(() -> {
-                changed |= loops.get(index).apply(shares, this::report);
+                changed |= loops.get(index).apply(shares, (holder, bytes, limited) -> {
+                    if (isAmongLargest(shares.charge(bytes), limited)) {
+                        report(shares.usageOf(holder, bytes, limited));
+                    }
+                });
                 apply(index + 1, shares);
             });
+        }
+
+        private boolean isAmongLargest(long charge, boolean limited) {
+            if (largest.size() < MAX_REPORTED) {
+                return true;
+            }
+            HolderUsage last = largest.element();
+            return limited == last.limited() ? charge > last.used() : limited;
         }
 
         private void report(HolderUsage holder) {
@@ -154,7 +166,7 @@ public final class DiskShareMonitor {
         }
 
         private void finish(DiskShares shares) {
-            boolean limited = largest.stream().anyMatch(HolderUsage::limited);
+            boolean limited = !shares.limitedUsers.isEmpty() || largest.stream().anyMatch(HolderUsage::limited);
             boolean notify = changed || limited != anyLimited;
             alarms += limited && !anyLimited ? 1 : 0;
             anyLimited = limited;

@@ -10,13 +10,16 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * Attributes the journal's used space to its holders, and applies the {@link SharingRule}. Immutable.
  *
  * <p>A queue holds the whole size of its messages, because it alone keeps them on the disk. Several queues can share a
- * record, so a user holds at least the size of its largest queue and at most the sum of all. Each user is charged the
- * same fraction of that range, such that the charges add up to the space that the journal has measured.
+ * record, so a user holds at most the sum of its queues. It holds at least its largest queue, and at least its part of
+ * the records if each is divided among its queues. Each user is charged the same fraction of that range, such that the
+ * charges add up to the space that the journal has measured.
  */
 final class DiskShares {
 
@@ -32,9 +35,9 @@ final class DiskShares {
         private long connectionBytes;
         private int connections;
 
-        void add(Holder holder, long bytes) {
+        void add(Holder holder, long bytes, long shareBytes) {
             if (bytes > 0) {
-                users.merge(requireNonNull(holder.parent()), new Range(bytes, bytes), Range::plus);
+                users.merge(requireNonNull(holder.parent()), new Range(bytes, shareBytes, bytes), Range::plus);
                 if (holder.kind() == Holder.Kind.CONNECTION) {
                     connectionBytes += bytes;
                     connections++;
@@ -43,14 +46,20 @@ final class DiskShares {
         }
     }
 
-    private record Range(long largest, long sum) {
+    private record Range(long largest, long shares, long sum) {
         Range plus(Range other) {
-            return new Range(Math.max(largest, other.largest), sum + other.sum);
+            return new Range(Math.max(largest, other.largest), shares + other.shares, sum + other.sum);
+        }
+
+        long min() {
+            return Math.max(largest, shares);
         }
     }
 
     final long capacityBytes;
     final long usedBytes;
+    /** The users of which even an empty queue or connection is limited. */
+    final Set<Holder> limitedUsers;
     private final double overheadFactor;
     private final long connectionBytes;
     private final int connections;
@@ -58,7 +67,7 @@ final class DiskShares {
     private final Map<Holder, Long> charges = new HashMap<>();
 
     DiskShares(long capacityBytes, JournalSpace.Usage measured, Sample sample) {
-        long min = sample.users.values().stream().mapToLong(Range::largest).sum();
+        long min = sample.users.values().stream().mapToLong(Range::min).sum();
         long max = sample.users.values().stream().mapToLong(Range::sum).sum();
         this.capacityBytes = capacityBytes;
         this.usedBytes = Math.clamp(max, measured.minBytes(), measured.maxBytes());
@@ -67,13 +76,16 @@ final class DiskShares {
         this.connections = sample.connections;
         double unshared = Math.clamp((double) (usedBytes - min) / Math.max(1, max - min), 0, 1);
         sample.users.forEach((user, range) -> {
-            long bytes = charge(range.largest + (long) (unshared * (range.sum - range.largest)));
+            long bytes = charge(range.min() + (long) (unshared * (range.sum - range.min())));
             charges.put(user, bytes);
             charges.merge(requireNonNull(user.parent()), bytes, (one, other) -> Math.min(usedBytes, one + other));
         });
+        // Only a full journal stops a user that holds nothing.
+        this.limitedUsers = sample.users.keySet().stream()
+                .filter(user -> isContended() && headroom(user.address(""), 0) <= 0).collect(Collectors.toSet());
     }
 
-    private long charge(long messageBytes) {
+    long charge(long messageBytes) {
         return Math.min(usedBytes, (long) (messageBytes * overheadFactor));
     }
 
@@ -93,10 +105,12 @@ final class DiskShares {
 
     /** Whether a queue or connection of this size must not grow. A limited one resumes only with some headroom. */
     boolean limits(Holder holder, long messageBytes, boolean limitedNow) {
+        if (!isContended() || messageBytes == 0) {
+            return isContended() && limitedUsers.contains(holder.parent());
+        }
         long charge = charge(messageBytes);
         long resumeBytes = limitedNow ? Math.min(MAX_RESUME_BYTES, charge / RESUME_DIVISOR) : 0;
-        // Only a full journal stops a user that holds nothing.
-        return isContended() && charges.containsKey(holder.parent()) && headroom(holder, charge) <= resumeBytes;
+        return charges.containsKey(holder.parent()) && headroom(holder, charge) <= resumeBytes;
     }
 
     /** Whether connections hold half of the used space, and one of this size is among the larger ones. */

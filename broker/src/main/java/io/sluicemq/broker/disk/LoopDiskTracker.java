@@ -2,17 +2,19 @@ package io.sluicemq.broker.disk;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueDiskState;
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.store.JournalSpace;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
-import java.util.function.Consumer;
 
 /** Measures one loop's queues and connections for the {@link DiskShareMonitor}, and marks those at their limit. */
 @LoopOwned
@@ -29,18 +31,26 @@ public final class LoopDiskTracker {
         void onSharesChanged(boolean anyLimited);
     }
 
+    /** Receives the holders that use space or are limited. */
+    interface Report {
+        void add(Holder holder, long messageBytes, boolean limited);
+    }
+
     final Loop loop;
     final BrokerJournal journal;
     final Listener listener;
     private final Collection<Queue> queues;
+    /** The queues that may have something in the journal. The marks of the others depend only on their users. */
+    private final Set<Queue> tracked = new LinkedHashSet<>();
     private final Set<ConnectionDiskState> connections = new LinkedHashSet<>();
     /** Closed connections whose XA branches still have messages in the journal. */
     private final Set<ConnectionDiskState> closed = new LinkedHashSet<>();
     private final Map<Queue, DeadLettered> deadLettered = new HashMap<>();
     private DiskShares shares = new DiskShares(0, new JournalSpace.Usage(0, 0), new DiskShares.Sample());
-    private Runnable requestSample = () -> {};
+    private Runnable onChanged = () -> {};
     private boolean sampleRequested;
     private boolean marksChanged;
+    private boolean connectionsUseSpace;
 
     public LoopDiskTracker(Loop loop, Collection<Queue> queues, BrokerJournal journal, Listener listener) {
         this.loop = loop;
@@ -52,14 +62,27 @@ public final class LoopDiskTracker {
     /** Call before the loop has work. */
     void attach(DiskShares initial, Runnable onChanged) {
         shares = initial;
-        requestSample = onChanged;
+        this.onChanged = onChanged;
     }
 
-    /** Reports that a queue may have grown or shrunk. Costs one comparison unless it is the first since a sample. */
+    /** Reports that a queue or connection may have grown or shrunk. */
     public void onUsageChanged() {
+        if (!sampleRequested && (!tracked.isEmpty() || connectionsUseSpace || shares.isContended())) {
+            requestSample();
+        }
+    }
+
+    void requestSample() {
         if (!sampleRequested) {
             sampleRequested = true;
-            requestSample.run();
+            onChanged.run();
+        }
+    }
+
+    /** Includes a queue in the samples until it has nothing in the journal. */
+    public void track(Queue queue) {
+        if (!queue.isRemoved() && tracked.add(queue)) {
+            requestSample();
         }
     }
 
@@ -85,24 +108,29 @@ public final class LoopDiskTracker {
 
     /** A user at its limit must not gain space by declaring another queue. */
     public void add(Queue queue) {
-        onMarked(mark(queue, 0));
+        onMarked(mark(queue, (_, _, _) -> {}));
     }
 
     /** Unblocks the producers of a deleted queue. */
     public void remove(Queue queue) {
         deadLettered.remove(queue);
+        if (tracked.remove(queue)) {
+            requestSample();
+        }
         onMarked(queue.disk().limit(false, false));
+        onMarked(queue.retained() instanceof RetainedTopics topics && topics.limitUsers(Set.of()));
     }
 
     private void onMarked(boolean changed) {
         if (changed) {
             marksChanged = true;
-            onUsageChanged();
+            requestSample();
         }
     }
 
     public void onDeadLettered(Queue source, Queue target, long bytes) {
         if (target.disk().isLimited() && !source.isRemoved()) {
+            track(source);
             deadLettered.merge(source, new DeadLettered(target.disk(), bytes),
                     (earlier, later) -> new DeadLettered(later.target, earlier.bytes + bytes));
         }
@@ -127,43 +155,84 @@ public final class LoopDiskTracker {
         sampleRequested = false;
         deadLettered.values().removeIf(each -> !each.target.isLimited());
         closed.removeIf(each -> each.bytes() == 0 && connections.remove(each));
-        for (Queue queue : queues) {
+        for (Queue queue : tracked) {
             if (queue.account().usedMessages() == 0) {
                 marksChanged |= queue.disk().onEmpty();
             }
-            sample.add(queue.holder(), storedBytes(queue) + deadLetteredBytes(queue));
+            if (queue.retained() instanceof RetainedTopics topics) {
+                retainedBytes(queue, topics).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
+            } else {
+                long bytes = storedBytes(queue);
+                sample.add(queue.holder(), bytes + deadLetteredBytes(queue), queue.disk().sampleShareBytes(bytes));
+            }
         }
-        connections.forEach(each -> sample.add(each.holder(), each.bytes()));
-        return queues.size() + connections.size();
+        connectionsUseSpace = false;
+        for (ConnectionDiskState each : connections) {
+            each.sampledBytes = each.bytes();
+            connectionsUseSpace |= each.sampledBytes > 0;
+            sample.add(each.holder(), each.sampledBytes, each.sampledBytes);
+        }
+        return tracked.size() + connections.size();
     }
 
-    /** Updates the marks, reports the holders that use space or are limited, and returns whether any mark has changed. */
-    boolean apply(DiskShares next, Consumer<HolderUsage> report) {
+    /** Divides the retained messages among their publishers. The recovered ones are the queue's until they are indexed. */
+    private static Map<Holder, Long> retainedBytes(Queue queue, RetainedTopics topics) {
+        return topics.isIndexed() ? topics.bytesByHolder() : Map.of(queue.holder(), storedBytes(queue));
+    }
+
+    /** Updates the marks, and returns whether any has changed. */
+    boolean apply(DiskShares next, Report report) {
+        Collection<Queue> affected = next.limitedUsers.equals(shares.limitedUsers) ? tracked : queues;
         shares = next;
         boolean changed = marksChanged;
         marksChanged = false;
-        for (Queue queue : queues) {
-            long bytes = storedBytes(queue);
-            changed |= mark(queue, bytes + DEAD_LETTER_WEIGHT * deadLetteredBytes(queue));
-            if (bytes > 0 || queue.disk().isLimited()) {
-                report.accept(shares.usageOf(queue.holder(), bytes, queue.disk().isLimited()));
-            }
+        for (Queue queue : affected) {
+            changed |= mark(queue, report);
         }
+        tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient()
+                && !deadLettered.containsKey(queue));
         for (ConnectionDiskState connection : connections) {
             changed |= connection.update(shares);
-            if (connection.bytes() > 0 || connection.isLimited()) {
-                report.accept(shares.usageOf(connection.holder(), connection.bytes(), connection.isLimited()));
+            if (connection.sampledBytes > 0) {
+                report.add(connection.holder(), connection.sampledBytes, connection.isLimited());
             }
         }
         return changed;
     }
 
-    private boolean mark(Queue queue, long bytes) {
+    private boolean mark(Queue queue, Report report) {
+        if (queue.retained() instanceof RetainedTopics topics && topics.isIndexed()) {
+            boolean changed = markPublishers(queue, topics, report);
+            return queue.disk().limit(false, false) || changed;
+        }
+        long bytes = storedBytes(queue);
+        long weightedBytes = bytes + DEAD_LETTER_WEIGHT * deadLetteredBytes(queue);
         boolean wasLimited = queue.disk().isLimited();
-        boolean limited = shares.limits(queue.holder(), bytes, wasLimited);
+        boolean limited = shares.limits(queue.holder(), weightedBytes, wasLimited);
         if (wasLimited && !limited) {
             queue.journal().requestPageOut();
         }
+        if (weightedBytes > 0) {
+            report.add(queue.holder(), bytes, limited);
+        }
         return queue.disk().limit(limited, limited && shares.limits(queue.holder(), 0, false));
+    }
+
+    private boolean markPublishers(Queue queue, RetainedTopics topics, Report report) {
+        Set<String> limitedUsers = new HashSet<>();
+        for (Holder user : shares.limitedUsers) {
+            if (queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {
+                limitedUsers.add(user.name());
+            }
+        }
+        topics.bytesByHolder().forEach((holder, bytes) -> {
+            String user = Objects.requireNonNull(holder.nameOf(Holder.Kind.USER));
+            boolean limited = shares.limits(holder, bytes, topics.limits(user));
+            if (limited) {
+                limitedUsers.add(user);
+            }
+            report.add(holder, bytes, limited);
+        });
+        return topics.limitUsers(limitedUsers);
     }
 }

@@ -233,8 +233,11 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return false;
     }
 
-    /** Whether a message would add to a target that has reached its share of the disk. */
-    public boolean exceedsDiskShare(boolean persistent) {
+    /** Whether a user's message would add to a holder that has reached its share of the disk. */
+    public boolean exceedsDiskShare(String user, boolean persistent) {
+        if (retained() instanceof RetainedTopics topics && topics.limits(user)) {
+            return true;
+        }
         for (QueueProxy target : targets) {
             Queue queue = target.queue();
             if (queue.disk().blocks(queue.isJournaled() && (persistent || queue.retained() != null))) {

@@ -332,7 +332,8 @@ public final class Queue {
             @Nullable Producer producer) {
         assert parts.loop().isCurrent();
         if (position >= 0 || message.chunks() != null) {
-            disk.onStored(position >= 0);
+            long unsharedChunkBytes = message.chunks() != null && message.holders() == null ? message.bodyBytes() : 0;
+            journal().onStored(position >= 0, message.sizeBytes(), share + unsharedChunkBytes);
         }
         BrokerError rejection = parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
         return rejection != null ? rejection : parts.expiryTimer.refusal();
@@ -427,7 +428,8 @@ public final class Queue {
         for (CommittedMessage each : messages) {
             long location = each.location(parts.durable);
             if (location >= 0 || (each.message() instanceof Message message && message.chunks() != null)) {
-                disk.onStored(location >= 0 && !PagedIndex.isTransient(location));
+                journal().onStored(location >= 0 && !PagedIndex.isTransient(location), each.metadata().sizeBytes(),
+                        location >= 0 ? each.share(parts.durable) : 0);
             }
         }
         parts.enqueueHandler.enqueuePromised(messages, reserved);

@@ -11,6 +11,9 @@ public final class QueueDiskState {
     private static final int USER_LIMITED = 8;
 
     private final SnapshotRef<Integer> flags = new SnapshotRef<>(0);
+    /** The size of the recently stored messages, and the part of their records that this queue accounts for. */
+    private long recentBytes;
+    private long recentShareBytes;
 
     private boolean has(int flag) {
         return (flags.get() & flag) != 0;
@@ -24,9 +27,23 @@ public final class QueueDiskState {
         return changes;
     }
 
-    /** Records that a persistent message is in the journal, or that a transient one is there or needs to be. */
-    public void onStored(boolean persistent) {
-        set(persistent ? PERSISTENT : TRANSIENT, true);
+    /**
+     * Records that a persistent message is in the journal, or that a transient one is there or needs to be. Returns
+     * whether it is the first of its kind since {@link #onEmpty}.
+     */
+    public boolean onStored(boolean persistent, long sizeBytes, long shareBytes) {
+        recentBytes += sizeBytes;
+        recentShareBytes += shareBytes;
+        return set(persistent ? PERSISTENT : TRANSIENT, true);
+    }
+
+    /** Estimates this queue's part of its stored bytes if each record is divided among its queues. Call on its loop. */
+    public long sampleShareBytes(long storedBytes) {
+        if (recentBytes > storedBytes) {
+            recentShareBytes = (long) ((double) recentShareBytes / recentBytes * storedBytes);
+            recentBytes = storedBytes;
+        }
+        return Math.min(storedBytes, recentShareBytes);
     }
 
     /** Returns whether {@link #blocks} has changed. */

@@ -53,7 +53,6 @@ public final class QueuePersistence {
         assert queue.ready.size() == 0 : "a message was enqueued before recovery";
         queue.enqueueHandler.awaitsFirstConsumer = false;
         queue.restoreClock(messages.clockOffsetMillis(queue.loop().currentTimeMillis()));
-        queue.facade.disk().onStored(true);
         queue.journaled.restore(messages);
         queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();
@@ -90,6 +89,7 @@ public final class QueuePersistence {
         queue.services.counters().add(Counter.INDEX_BLOCKS, messages.retainedBlocks());
         queue.services.counters().add(Counter.DELAYED_MESSAGES, queue.scheduled.size());
         queue.counters().add(Counter.READY_MESSAGES, queue.ready.size());
+        queue.journal.onStored(true, queue.account().usedBytes(), messages.shareBytes());
         queue.rates.countRecovered((long) queue.ready.size() + queue.scheduled.size());
         if (!messages.holds().byBranch().isEmpty()) {
             queue.facade.prepared().restore(messages.holds());

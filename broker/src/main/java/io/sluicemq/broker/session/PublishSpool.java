@@ -445,6 +445,7 @@ final class PublishSpool {
                 entry.index = i;
             }
             batch.write(context.bodies);
+            session.disk.onUsageChanged();
         }
 
         void rejectExcess(BrokerError error) {

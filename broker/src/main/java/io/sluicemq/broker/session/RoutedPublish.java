@@ -79,10 +79,16 @@ record RoutedPublish(
         Set<CapacityAccount> blocking = Stream.concat(
                 PublishDeferrer.accounts(route, multicast).filter(account -> account.blocks(message.sizeBytes())),
                 route.queues().stream()
-                        .filter(queue -> queue.alarm().blocksProducers() || queue.disk().blocks(message.durable()))
+                        .filter(this::isBlockedByAlarm)
                         .map(Queue::account))
                 .collect(Collectors.toUnmodifiableSet());
         return blocking.isEmpty() ? new Object[] {message.routingKey()} : new Object[] {message.routingKey(), blocking};
+    }
+
+    private boolean isBlockedByAlarm(Queue queue) {
+        return queue.alarm().blocksProducers() || queue.disk().blocks(message.durable())
+                || (queue.retained() instanceof RetainedTopics topics && message.retainedBy() instanceof String user
+                        && topics.limits(user));
     }
 
     /** Delays the confirm until {@link #endStep} or {@link #failStep}. */

@@ -112,7 +112,8 @@ final class SessionAlarmState {
 
     private boolean exceedsDiskShare(RoutingResult target, boolean persistent) {
         return alarms.hasDiskShareAlarm()
-                && (target.exceedsDiskShare(persistent) || (producers.disk.mustDiscard() && transactions.count() > 0));
+                && (target.exceedsDiskShare(spec.user().id(), persistent)
+                        || (producers.disk.mustDiscard() && transactions.count() > 0));
     }
 
     /** Returns the reason of the alarm that applies to a message with this route, or null. */

@@ -219,6 +219,7 @@ final class TransactionBuffer {
             nextToPage++;
             pageableBytes -= publish.residentBytes();
             if (fits) {
+                session.transactions().disk.onUsageChanged();
                 here.counters.increment(Counter.PAGED_OUT);
                 here.counters.add(Counter.PAGED_OUT_BYTES, bytes);
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size()

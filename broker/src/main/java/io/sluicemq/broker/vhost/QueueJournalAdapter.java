@@ -166,14 +166,30 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private long pageOut(Message message, boolean retries) {
-        queue.disk().onStored(false);
+        onStored(false, 0, 0);
         if (retries && queue.disk().isLimited()) {
             return JOURNAL_FULL;
         }
         long position = message.holders() instanceof SharedMessageState shared
                 ? shared.pageOut(message, queue.id(), retries, context.journal())
                 : context.journal().pageOut(message, queue.id(), retries);
-        return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+        if (position < 0) {
+            return position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+        }
+        onStored(false, message.memoryBytes(), lastRecordBytes());
+        return position;
+    }
+
+    @Override
+    public void onStored(boolean persistent, long sizeBytes, long shareBytes) {
+        if (queue.disk().onStored(persistent, sizeBytes, shareBytes)) {
+            context.disk.track(queue);
+        }
+    }
+
+    @Override
+    public void requestDiskSample() {
+        context.disk.onUsageChanged();
     }
 
     @Override

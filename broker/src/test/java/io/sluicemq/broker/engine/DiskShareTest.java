@@ -8,8 +8,11 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -154,6 +157,93 @@ class DiskShareTest {
         assertThreeQuarters(fill(_ -> persistent("amq.fanout", "", BODY)));
 
         assertServed("bystander");
+    }
+
+    /** The sizes of the subscribers add up to several disks. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldNotChargeAFanOutForTheManyQueuesOfAnotherUser(boolean restart) {
+        start(SETUP);
+        TestClient bystander = connect("bystander");
+        for (int i = 0; i < 80; i++) {
+            greedy.declaresDurable("q" + i, Map.of());
+            bystander.declaresDurable("f" + i, Map.of());
+            bystander.binds("amq.fanout", "f" + i);
+        }
+        for (int i = 0; i < 20; i++) {
+            publish(bystander, persistent("amq.fanout", "", BODY)).result();
+        }
+        fill(i -> persistent("", "q" + i % 80, BODY));
+        if (restart) {
+            broker = broker.crashAndReopen();
+            greedy = connect("greedy");
+            assertThat(fill(i -> persistent("", "q" + i % 80, BODY))).isLessThan(MESSAGES_PER_DISK / 16);
+        }
+
+        assertServed("bystander");
+    }
+
+    private static Message retained(String topic, String body) {
+        return persistent("amq.topic", topic, body).scope(AddressScope.RETAINED);
+    }
+
+    private void startRetaining() {
+        start(SETUP);
+        greedy.<Void>asks(reply -> greedy.client.retained().create(reply)).result();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldBlockOnlyTheUserWhoseRetainedMessagesFillTheDisk(boolean restart) {
+        startRetaining();
+        assertThreeQuarters(fill(i -> retained("t" + i, BODY)));
+        if (restart) {
+            broker = broker.crashAndReopen();
+            broker.advanceMillis(2_000);
+            greedy = connect("greedy");
+            assertThat(fill(i -> retained("later" + i, BODY))).isLessThan(MESSAGES_PER_DISK / 16);
+        }
+
+        publish(connect("bystander"), retained("own", BODY)).result();
+
+        assertThat(blocked.done).isFalse();
+        for (int i = 0; i < MESSAGES_PER_DISK / 4; i++) {
+            publish(greedy, retained("t" + i, "")).result();
+        }
+        blocked.result();
+    }
+
+    @Test
+    void shouldChargeARetainedMessageToTheUserWhoReplacedIt() {
+        startRetaining();
+        TestClient bystander = connect("bystander");
+
+        fill(i -> {
+            publish(bystander, retained("t" + i, "small")).result();
+            return retained("t" + i, BODY);
+        });
+
+        publish(bystander, retained("own", BODY)).result();
+    }
+
+    @Test
+    void shouldStopSamplingWhileNothingChanges() {
+        start(SETUP);
+        publish(greedy, persistent("", "q", BODY)).result();
+        broker.advanceMillis(5_000);
+        ResourceUsage sampled = diskUsage();
+
+        broker.disk.setCapacityBytes(DISK_BYTES - 4_096);
+        broker.advanceMillis(5_000);
+        broker.advanceMillis(5_000);
+
+        assertThat(sampled.holders()).isNotEmpty();
+        assertThat(diskUsage()).isEqualTo(sampled);
+    }
+
+    private ResourceUsage diskUsage() {
+        return broker.engine.context(0).memory.budget().resources().usage().stream()
+                .filter(each -> each.resource() == Resource.DISK).findFirst().orElseThrow();
     }
 
     @Test

@@ -29,6 +29,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import java.util.function.LongUnaryOperator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,7 @@ public final class RecoveredMessages {
     /** Null unless the checkpoint refers to index blocks. */
     private @Nullable RecoveredBlocks blocks;
     private long nextArrivalOrder;
+    private long retainedShareBytes;
     /** Positions that may be in both the checkpoint and the replay. */
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
@@ -319,6 +321,14 @@ public final class RecoveredMessages {
         return blocks == null ? List.of() : blocks.of(level);
     }
 
+    /** Returns the bytes of its messages' records that the queue accounts for. */
+    public long shareBytes() {
+        return retainedShareBytes
+                + IntStream.concat(IntStream.range(0, levels.length), IntStream.of(IndexSection.SCHEDULED))
+                        .mapToObj(this::blocks).flatMap(List::stream).mapToLong(each -> each.totals().shareBytes())
+                        .sum();
+    }
+
     public long retainedBlocks() {
         return blocks == null ? 0 : blocks.retained();
     }
@@ -388,6 +398,7 @@ public final class RecoveredMessages {
                     return;
                 }
                 out.retain(at, share);
+                retainedShareBytes += share;
                 if (expires != QueueEntry.NEVER) {
                     count[priority]++;
                 }
@@ -412,6 +423,7 @@ public final class RecoveredMessages {
                     continue;
                 }
                 out.retain(at, entry.share);
+                retainedShareBytes += entry.share;
                 if (at != entry.location && entry.location <= deliveredUpTo) {
                     stillFailed.put(at, 0);
                 }

@@ -93,6 +93,15 @@ public interface QueueJournal {
 
     void recordXa(XaRecord record);
 
+    /**
+     * Reports messages for the queue's share of the disk.
+     *
+     * @param shareBytes the bytes of their records that this queue accounts for
+     */
+    void onStored(boolean persistent, long sizeBytes, long shareBytes);
+
+    void requestDiskSample();
+
     /** Runs {@code task} when everything recorded so far is durable. */
     void whenDurable(Runnable task);
 

@@ -4,6 +4,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.RetainedMessages;
+import io.sluicemq.base.resource.Holder;
+import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -42,4 +45,16 @@ public interface RetainedTopics {
      * earlier one. Otherwise no client could change or delete the values that fill it. May be called on any loop.
      */
     boolean mayExceedLimit(String topic, Message message, boolean liveCopy);
+
+    /** Returns false until the recovered messages have been read. */
+    boolean isIndexed();
+
+    /** Returns the size of the messages that each user has retained, by this queue's address below that user. */
+    Map<Holder, Long> bytesByHolder();
+
+    /** Sets the users who have reached their share of the disk, and returns whether they have changed. */
+    boolean limitUsers(Set<String> users);
+
+    /** Returns whether a user's retained messages must wait for disk space. May be called on any loop. */
+    boolean limits(String user);
 }

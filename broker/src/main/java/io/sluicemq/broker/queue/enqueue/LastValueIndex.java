@@ -99,6 +99,10 @@ public final class LastValueIndex {
                         "only an MQTT publish can retain a message");
     }
 
+    boolean isScanning() {
+        return scanning || !unscanned.isEmpty();
+    }
+
     void whenIndexed(Runnable search) {
         searches.add(search);
         resume();
@@ -145,7 +149,7 @@ public final class LastValueIndex {
         }
     }
 
-    private void sweep() {
+    void sweep() {
         sweepScheduled = false;
         for (Iterator<Map.Entry<Object, Value>> entries = values.entrySet().iterator(); entries.hasNext();) {
             Map.Entry<Object, Value> entry = entries.next();
@@ -187,7 +191,7 @@ public final class LastValueIndex {
             remove(other);
         }
         // During the scan, the message that an empty one removes may not have been found yet.
-        if (retained != null && !(newest && (scanning || !unscanned.isEmpty()))) {
+        if (retained != null && !(newest && isScanning())) {
             retained.removeIfDeleted(message.routingKey());
         }
     }
@@ -265,6 +269,9 @@ public final class LastValueIndex {
             }
             scanning = false;
             if (unscanned.isEmpty()) {
+                if (retains()) {
+                    queue.journal.requestDiskSample(); // the publishers are known now
+                }
                 dispatcher.suspend(false);
                 queue.onReadCompleted();
             } else {

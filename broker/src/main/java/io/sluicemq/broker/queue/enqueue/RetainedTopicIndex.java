@@ -17,6 +17,7 @@ import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -40,9 +41,11 @@ import org.jspecify.annotations.Nullable;
 public final class RetainedTopicIndex implements RetainedTopics {
     /** The heap size of a topic or a pin, without the name. */
     private static final int ENTRY_BYTES = 232;
+    /** Expired messages count for their publishers until they exceed this fraction of all, which causes a sweep. */
+    private static final int MAX_STALE_DIVISOR = 32;
 
     /** @param value null if the topic had no message */
-    private record Pin(@Nullable Value value, RefCount cursors) {}
+    private record Pin(@Nullable Value value, RefCount cursors, Holder holder, int bytes) {}
 
     final TreeMap<Object, Value> values = new TreeMap<>();
 
@@ -51,13 +54,19 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final LastValueIndex index;
     /** By the subscriber's queue. */
     private final Map<String, TopicFilterMap<Set<TopicCursor>>> cursors = new HashMap<>(0);
-    /** The share to which each topic is charged, which is that of the user who created it. */
+    /** The share to which each topic is charged, which is that of the user who published its message. */
     private final Map<Object, Share> charges = new HashMap<>(0);
 
     private final Map<String, Share> sharesByUser = new HashMap<>(0);
     private final Map<String, List<Pin>> pinsByTopic = new HashMap<>(0);
 
-    /** The bytes that a replacement releases, for each topic that has a message. Producers' loops read it. */
+    /** The size of the topics' messages, and of the pinned ones. */
+    private final Map<Holder, Long> bytesByHolder = new HashMap<>(0);
+    private final SnapshotRef<Set<String>> limitedUsers = new SnapshotRef<>(Set.of());
+    /** The sum of {@link #sizes}. */
+    private long indexedBytes;
+
+    /** The size of each topic's message, which is negated if it expires. Producers' loops read it. */
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
             new SnapshotRef<>(io.vavr.collection.HashMap.empty());
 
@@ -78,6 +87,56 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
     private void chargePins(String topic, int pins) {
         memory(null).acquire(pins * bytesOf(topic));
+    }
+
+    private void chargeTopic(Object topic, @Nullable String user) {
+        Share share = sharesByUser.computeIfAbsent(user == null ? "" : user, this::memory);
+        charges.put(topic, share);
+        share.acquire(bytesOf(topic));
+    }
+
+    private Holder holderOf(Object topic) {
+        return Objects.requireNonNull(charges.get(topic)).holder();
+    }
+
+    private int sizeOf(Object topic) {
+        return Math.abs(sizes.get().getOrElse(topic, 0));
+    }
+
+    private void chargeMessage(Object topic, long deltaBytes) {
+        indexedBytes += deltaBytes;
+        chargeDisk(holderOf(topic), deltaBytes);
+    }
+
+    private void chargeDisk(Holder holder, long deltaBytes) {
+        if (bytesByHolder.merge(holder, deltaBytes, Long::sum) == 0) {
+            bytesByHolder.remove(holder);
+        }
+    }
+
+    @Override
+    public boolean isIndexed() {
+        return !index.isScanning();
+    }
+
+    @Override
+    public Map<Holder, Long> bytesByHolder() {
+        if (indexedBytes - indexedBytes / MAX_STALE_DIVISOR > queue.account().usedBytes()) {
+            index.sweep();
+        }
+        return Collections.unmodifiableMap(bytesByHolder);
+    }
+
+    @Override
+    public boolean limitUsers(Set<String> users) {
+        boolean changed = !users.equals(limitedUsers.get());
+        limitedUsers.publish(Set.copyOf(users));
+        return changed;
+    }
+
+    @Override
+    public boolean limits(String user) {
+        return limitedUsers.get().contains(user);
     }
 
     private void releaseTopic(Object topic) {
@@ -107,16 +166,16 @@ public final class RetainedTopicIndex implements RetainedTopics {
     }
 
     private int replacedBytes(String topic) {
-        return sizes.get().getOrElse(topic, -1);
+        // The index does not notice at once that a message has expired and released its capacity.
+        return sizes.get().get(topic).map(bytes -> Math.max(0, bytes)).getOrElse(-1);
     }
 
     void onKeysChanged(Object topic, int entries, @Nullable String user) {
         if (entries < 0) {
+            chargeMessage(topic, -sizeOf(topic));
             releaseTopic(topic);
         } else {
-            Share share = sharesByUser.computeIfAbsent(user == null ? "" : user, this::memory);
-            charges.put(topic, share);
-            share.acquire(bytesOf(topic));
+            chargeTopic(topic, user);
         }
         sizes.publish(sizes.get().remove(topic));
     }
@@ -125,9 +184,16 @@ public final class RetainedTopicIndex implements RetainedTopics {
     boolean onReplaced(Message message, @Nullable Value replaced) {
         String topic = message.routingKey();
         boolean expires = message.ttlMillis() != Message.NO_TTL;
-        // The index does not notice at once that a message has expired and released its capacity.
-        int bytes = expires ? 0 : message.sizeBytes();
-        sizes.publish(message.bodyBytes() == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, bytes));
+        Holder previousHolder = holderOf(topic);
+        int previousBytes = sizeOf(topic);
+        chargeMessage(topic, -previousBytes);
+        if (message.retainedBy() instanceof String user && !user.equals(previousHolder.nameOf(Holder.Kind.USER))) {
+            releaseTopic(topic);
+            chargeTopic(topic, user);
+        }
+        int bytes = message.bodyBytes() == 0 ? 0 : message.sizeBytes();
+        sizes.publish(bytes == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, expires ? -bytes : bytes));
+        chargeMessage(topic, bytes);
         Stream<String> queues = message.holders() instanceof Recipients all ? all.takeQueueNames() : Stream.empty();
         if (cursors.isEmpty()) {
             return false;
@@ -147,7 +213,8 @@ public final class RetainedTopicIndex implements RetainedTopics {
             affected.forEach(cursor -> cursor.failure = error);
             return false;
         }
-        Pin pin = new Pin(replaced, new RefCount(affected.size()));
+        Pin pin = new Pin(replaced, new RefCount(affected.size()), previousHolder, expires ? 0 : previousBytes);
+        chargeDisk(pin.holder, pin.bytes);
         affected.forEach(cursor -> cursor.pins.put(topic, pin));
         pinsByTopic.computeIfAbsent(topic, _ -> new ArrayList<>(1)).add(pin);
         chargePins(topic, affected.size());
@@ -166,6 +233,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
         pins.forEach((topic, pin) -> {
             chargePins(topic, -1);
             if (pin.cursors.release()) {
+                chargeDisk(pin.holder, -pin.bytes);
                 index.remove(pin.value);
                 pinsByTopic.computeIfPresent(topic, (_, all) -> all.remove(pin) && all.isEmpty() ? null : all);
                 removeIfDeleted(topic);
