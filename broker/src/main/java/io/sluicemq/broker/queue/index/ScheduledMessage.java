@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 /** A message with a future delivery time; only an index entry if it is in the journal. */
 public final class ScheduledMessage implements Comparable<ScheduledMessage> {
 
-    /** Heap size, excluding the message. */
-    public static final int HEAP_BYTES = 112;
+    /** Heap size with its node in the sorted set, excluding the message. */
+    public static final int HEAP_BYTES = 104;
 
     public static final int ENCODED_BYTES = Short.BYTES + Long.BYTES + 3 * Integer.BYTES + 2 * Long.BYTES;
 

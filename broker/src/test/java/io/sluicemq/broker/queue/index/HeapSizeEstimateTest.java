@@ -67,8 +67,9 @@ class HeapSizeEstimateTest {
 
     @ParameterizedTest
     @ValueSource(ints = {8, 12})
-    void shouldEstimateTheScheduledMessageSize(int headBytes) {
+    void shouldEstimateTheScheduledMessageSize(int headBytes) throws ClassNotFoundException {
+        Class<?> treeNode = Class.forName("java.util.TreeMap$Entry");
         assertThat((double) ScheduledMessage.HEAP_BYTES)
-                .isCloseTo(objectBytes(ScheduledMessage.class, headBytes) + SLOT_BYTES, A_TENTH);
+                .isCloseTo(objectBytes(ScheduledMessage.class, headBytes) + objectBytes(treeNode, headBytes), A_TENTH);
     }
 }
