@@ -1,5 +1,7 @@
 package io.sluicemq.broker.checkpoint;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -101,10 +103,12 @@ public final class CompactionHandler implements CompactionListener {
         long to = highest;
         LongConsumer keep = position -> candidates.keep((int) indexes.get(position));
         // A record moves for all of its queues or for none, so it stays if one of them cannot read its index.
-        List<LongHashSet> unmovable = new ArrayList<>();
+        List<Long> unmovable = new ArrayList<>();
         Runnable complete = () -> {
-            unmovable.forEach(
-                    positions -> positions.forEachLong(position -> candidates.skip((int) indexes.get(position))));
+            for (Long id : unmovable) {
+                requireNonNull(byQueue.get(id)).forEachLong(position -> candidates.skip((int) indexes.get(position)));
+                queueIds.remove(id); // otherwise the moves of the other queues would wait for its index
+            }
             candidates.complete();
         };
         for (LoopContext context : contexts) {
@@ -119,7 +123,7 @@ public final class CompactionHandler implements CompactionListener {
                     for (StoredIndex stored : queue.persistence().storedIndexes()) {
                         searches.add(next -> stored.findPositions(from, to, positions::contains, keep, succeeded -> {
                             if (!succeeded) {
-                                context.loop.send(home, () -> unmovable.add(positions));
+                                context.loop.send(home, () -> unmovable.add(id));
                             }
                             // Entries may have been loaded before the search began.
                             queue.persistence().findPositions(from, to, positions::contains, keep);

@@ -184,12 +184,7 @@ class IndexBlockTest {
                         : scheduled ? scheduled(i) : plain(i));
         assertThat(fileSizes(".log").count()).isGreaterThan(16);
 
-        broker.checkpoint();
-        client.<Long>asks(reply -> client.client.topology().purgeQueue("other", reply)).result();
-        broker.checkpoint(); // only segments that two checkpoints cover are compacted
-        for (int i = 0; i < 200; i++) {
-            pass(1000);
-        }
+        purgeAndCompact("other");
 
         assertThat(fileSizes(".log").count()).isLessThan(6);
         use(broker.crashAndReopen());
@@ -225,6 +220,32 @@ class IndexBlockTest {
 
         assertThat(client.depth("q")).isZero();
         assertThat(broker.retainedRecords()).isZero();
+    }
+
+    @Test
+    void shouldCompactAndFreeOtherQueuesBesideACorruptBlock() {
+        start(Map.of());
+        client.declaresDurable("bulk", Map.of());
+        IntFunction<Message> bulk = _ -> JournaledTestBroker.persistent("bulk", "x".repeat(2000));
+        fill(3 * COUNT / 2, i -> i % 3 == 0 ? plain(i) : i % 3 == 1 ? JournaledTestBroker.persistent("other", "x") : bulk.apply(i));
+        flipByteOfRecord(broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
+        purgeAndCompact("bulk");
+        long segments = fileSizes(".log").count();
+
+        fill(COUNT / 2, bulk);
+        purgeAndCompact("bulk");
+
+        assertThat(fileSizes(".log").count()).isLessThan(segments + 4);
+        assertThat(drain("other").texts()).hasSize(COUNT / 2);
+    }
+
+    private void purgeAndCompact(String queue) {
+        broker.checkpoint();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply)).result();
+        broker.checkpoint(); // only segments that two checkpoints cover are compacted
+        for (int i = 0; i < 200; i++) {
+            pass(1000);
+        }
     }
 
     private void flipByteOfRecord(long position) {
