@@ -3,6 +3,7 @@ package io.sluicemq.store;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -121,6 +122,9 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
                 attempt(() -> finish(checkpoint));
                 IOException outcome = failure;
                 reset();
+                if (outcome instanceof DiskFullException) {
+                    giveUpFallback();
+                }
                 commit.loop().execute(() -> commit.listener().accept(outcome));
             }
             case Checkpoint.Task.Abandon() -> {
@@ -219,6 +223,16 @@ final class CheckpointWriter implements JournalWorkerScheduler.Step {
             delete(corrupt.removeFirst());
         }
         journal.wakeHousekeeper();
+    }
+
+    /**
+     * Deletes the older checkpoint to make space for the next attempt, if freed segments wait only for that attempt.
+     * Consumers could otherwise never free a disk that has no space for a checkpoint. {@link #replayStart} is unchanged.
+     */
+    private void giveUpFallback() {
+        if (retained.size() >= MAX_RETAINED && journal.hasFreedKeptSegment()) {
+            delete(retained.removeFirst().name());
+        }
     }
 
     private void delete(String name) {

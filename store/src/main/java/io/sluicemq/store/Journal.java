@@ -329,6 +329,13 @@ public final class Journal {
                 .mapToLong(each -> each.start).toArray();
     }
 
+    /** Whether a segment would have been deleted if it were not {@linkplain #keepForCheckpoints kept}. */
+    boolean hasFreedKeptSegment() {
+        long checkpoint = checkpointer.replayStart();
+        return Arrays.stream(segments.all())
+                .anyMatch(each -> each.isIdle() && each.end <= checkpoint && each.neededUntil() > checkpoint);
+    }
+
     /** Protects the selected segments that have a retained record now, or receive a record later. */
     public SegmentPin pin(SegmentPin.Filter filter) {
         SegmentPin pin = new SegmentPin(this, filter);

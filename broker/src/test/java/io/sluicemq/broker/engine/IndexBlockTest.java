@@ -239,6 +239,27 @@ class IndexBlockTest {
         assertThat(drain("other").texts()).hasSize(COUNT / 2);
     }
 
+    @Test
+    void shouldFreeDrainedSegmentsOnADiskWithoutSpaceForACheckpoint() {
+        start(Map.of());
+        use(broker.stopAndReopen(new JournaledTestBroker.Setup(2).withMemory(256 << 10)));
+        for (int i = 0; i < 2; i++) {
+            fill(COUNT, _ -> JournaledTestBroker.persistent("q", "x".repeat(100)));
+            broker.checkpoint();
+        }
+        long full = broker.disk.usedBytes();
+        broker.disk.setCapacityBytes(full);
+
+        assertThat(drain("q").texts()).hasSize(2 * COUNT);
+        for (int i = 0; i < 60; i++) {
+            pass(1000);
+        }
+
+        assertThat(broker.disk.usedBytes()).isLessThan(full / 2);
+        use(broker.crashAndReopen());
+        assertThat(client.depth("q")).isZero();
+    }
+
     private void purgeAndCompact(String queue) {
         broker.checkpoint();
         client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply)).result();
