@@ -26,6 +26,8 @@ public final class JournaledMessages {
 
     private static final long NONE_ACQUIRED = Long.MIN_VALUE;
     private static final int MARK_RECORD_BYTES = 512;
+    /** Beyond this many entries of {@link #failed}, compaction advances {@link #recoveredUpTo} instead of adding one. */
+    private static final int MAX_MOVED_MARKS = 16_384;
 
     private final ReadyMessages ready;
     private final UnackedMessages unsettled;
@@ -37,7 +39,7 @@ public final class JournaledMessages {
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
 
     private long deliveredRecorded = QueueEntry.NOT_JOURNALED;
-    /** The value of {@link #deliveredUpTo} after recovery. */
+    /** Messages up to this position may have been delivered before recovery. */
     private long recoveredUpTo = QueueEntry.NOT_JOURNALED;
     /** Failed deliveries of paged messages by position; 0 marks a redelivery beyond {@link #recoveredUpTo}. */
     private Map<Long, Integer> failed = new HashMap<>(0);
@@ -246,7 +248,7 @@ public final class JournaledMessages {
     }
 
     long deliveredUpTo() {
-        return deliveredUpTo;
+        return Math.max(deliveredUpTo, recoveredUpTo);
     }
 
     Map<Long, Integer> failed() {
@@ -297,7 +299,9 @@ public final class JournaledMessages {
                         failedTransient.put(to, paged);
                     }
                     Integer count = failed.remove(from);
-                    if (count != null || from <= recoveredUpTo) {
+                    if (count == null && from <= recoveredUpTo && failed.size() >= MAX_MOVED_MARKS) {
+                        recoveredUpTo = Math.max(recoveredUpTo, to);
+                    } else if (count != null || from <= recoveredUpTo) {
                         failed.put(to, count == null ? 0 : count);
                     }
                 });
