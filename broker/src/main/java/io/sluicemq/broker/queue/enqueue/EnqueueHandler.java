@@ -76,6 +76,9 @@ public final class EnqueueHandler {
             return rejection;
         }
         add(message, position, share);
+        if (producer != null) {
+            overflow.onEnqueued(producer);
+        }
         if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()) {
             queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }

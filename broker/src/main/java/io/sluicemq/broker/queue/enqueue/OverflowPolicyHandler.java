@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
@@ -17,8 +18,10 @@ import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -45,6 +48,13 @@ public final class OverflowPolicyHandler {
     private final SlowConsumerDetector slowConsumers;
     private boolean dropScheduled;
     private boolean loadingIndex;
+    /** Whether the next message to drop is in the index block that is being read. */
+    private boolean dropsStalled;
+    private boolean indexUnreadable;
+    /** The producers that have published while the drops were stalled; null if there are none. */
+    private @Nullable Set<Producer> throttled;
+    /** The length at which the drops have made up for the messages of those producers. */
+    private int resumeLength;
     /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
     private @Nullable Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
@@ -226,12 +236,44 @@ public final class OverflowPolicyHandler {
         long wanted = index.firstSequence() + (headStored ? 0 : queue.journal.indexBlocks().leafEntries());
         if (!loadingIndex && index.isStoredFrom(wanted)) {
             loadingIndex = true;
-            load(index, wanted, () -> {
-                loadingIndex = false;
-                enforceLimits();
-            });
+            index.load(wanted, this::onIndexLoaded);
         }
+        dropsStalled |= headStored;
         return headStored;
+    }
+
+    private void onIndexLoaded(boolean loaded) {
+        indexUnreadable = !loaded;
+        if (loaded) {
+            resumeDrops();
+        } else {
+            queue.loop().schedule(IndexBlockStore.RETRY_NANOS, this::resumeDrops);
+        }
+        if (throttled instanceof Set<Producer> producers
+                && (!loaded || !dropsStalled || queue.ready.size() <= resumeLength)) {
+            throttled = null;
+            producers.forEach(each -> queue.loop().send(each.loop(), each::unthrottle));
+        }
+    }
+
+    private void resumeDrops() {
+        loadingIndex = false;
+        dropsStalled = false;
+        enforceLimits();
+    }
+
+    /** Throttles a producer that outruns the reads of the index, so that the excess is limited to the publishes in flight. */
+    void onEnqueued(Producer producer) {
+        if (!dropsStalled || indexUnreadable) {
+            return;
+        }
+        if (throttled == null) {
+            throttled = new LinkedHashSet<>();
+            resumeLength = queue.ready.size() - 1;
+        }
+        if (throttled.add(producer)) {
+            queue.loop().send(producer.loop(), producer::throttle);
+        }
     }
 
     private void load(PagedIndex index, long sequence, Runnable retry) {
