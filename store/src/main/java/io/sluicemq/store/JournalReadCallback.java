@@ -15,6 +15,11 @@ public interface JournalReadCallback {
         return 0;
     }
 
+    /** Returns the part that is removed from each payload before {@link #onRecord}, or null. */
+    default @Nullable OmittedRange omittedRange() {
+        return null;
+    }
+
     /** Called in request order. The payload is little-endian and valid only during the call. */
     void onRecord(long position, int type, ByteBuffer payload);
 

@@ -20,6 +20,7 @@ final class JournalReadRequest implements Runnable {
     final long[] positions;
     final int from;
     final int count;
+    final @Nullable OmittedRange omitted;
     private final JournalReadCallback callback;
 
     private final int retainedBytes;
@@ -38,6 +39,7 @@ final class JournalReadRequest implements Runnable {
         this.from = from;
         this.count = count;
         this.callback = callback;
+        this.omitted = callback.omittedRange();
         this.retainedBytes = callback.retainedBytes();
         this.types = new int[count];
         this.ends = new int[count];
@@ -47,16 +49,43 @@ final class JournalReadRequest implements Runnable {
         return size;
     }
 
+    /** Returns the length of the omitted range of a payload, or 0 if the payload cannot have one. */
+    int omittedBytes(ByteBuffer prefix, int payloadBytes) {
+        if (omitted == null || prefix.remaining() < omitted.offset()) {
+            return 0;
+        }
+        int length = omitted.length(prefix);
+        return length <= payloadBytes - omitted.offset() ? length : 0;
+    }
+
     void add(int type, ByteBuffer payload) {
+        int skipped = omittedBytes(payload, payload.remaining());
+        if (omitted != null && skipped > 0) {
+            append(payload.slice(payload.position(), omitted.offset()));
+            payload.position(payload.position() + omitted.offset() + skipped);
+        }
+        complete(type, payload);
+    }
+
+    /** Adds the parts of a payload that precede and follow its omitted range. */
+    void add(int type, ByteBuffer before, ByteBuffer after) {
+        append(before);
+        complete(type, after);
+    }
+
+    private void complete(int type, ByteBuffer rest) {
+        append(rest);
+        types[read] = type;
+        ends[read++] = size;
+    }
+
+    private void append(ByteBuffer payload) {
         int length = payload.remaining();
         if (bytes.capacity() - size < length) {
             grow(Math.max(size + length, Math.max(retainedBytes, Math.min(bytes.capacity(), 1 << 20) * 2)));
         }
         bytes.put(size, payload, payload.position(), length);
-        payload.position(payload.limit());
         size += length;
-        types[read] = type;
-        ends[read++] = size;
     }
 
     @SuppressWarnings("MustBeClosedChecker") // the arena is closed by the next growth or after the callback

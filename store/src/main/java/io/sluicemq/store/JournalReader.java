@@ -35,6 +35,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
     private final ConcurrentLinkedQueue<JournalReadRequest> requests = new ConcurrentLinkedQueue<>();
     private final Map<JournalSegment, DiskFile> files = new LinkedHashMap<>(16, 0.75f, true);
     private final CRC32C crc = new CRC32C();
+    private final PartialRecord partial = new PartialRecord();
     private final ByteBuffer window;
     private volatile boolean closing;
     private JournalWorkerScheduler.@Nullable Worker worker;
@@ -185,6 +186,9 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         if (request.bytes() > 0 && request.bytes() + (long) length > options.readBatchBytes()) {
             return false;
         }
+        if (mayOmitRange(length, request) && tryReadPartially(segment, position, length, request)) {
+            return true;
+        }
         if (length <= window.capacity()) {
             verifyAndDeliver(segment, window, load(segment, position, length), length, position, request);
             return true;
@@ -200,11 +204,31 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         return true;
     }
 
+    private boolean mayOmitRange(int length, JournalReadRequest request) {
+        return request.omitted != null && length > MAX_GAP_BYTES && window.capacity() >= PartialRecord.PREFIX_BYTES;
+    }
+
+    private boolean tryReadPartially(JournalSegment segment, long position, int length, JournalReadRequest request)
+            throws IOException {
+        if (!partial.begin(window, load(segment, position, PartialRecord.PREFIX_BYTES), request)) {
+            return false;
+        }
+        int tailBytes = length - partial.tailAt();
+        if (tailBytes > window.capacity()) {
+            return false;
+        }
+        ByteBuffer tail = window.slice(load(segment, position + partial.tailAt(), tailBytes), tailBytes);
+        return partial.tryDeliver(tail, position, journal.journalId(), request);
+    }
+
     private void verifyAndDeliver(
             JournalSegment segment, ByteBuffer in, int offset, int length, long position, JournalReadRequest request)
             throws IOException {
         if (!JournalRecordFormat.isValid(in, offset, length, position, journal.journalId(), crc)) {
             throw corrupt(segment, position);
+        }
+        if (mayOmitRange(length, request) && partial.begin(in, offset, request)) {
+            partial.remember(in, offset);
         }
         deliver(in, offset, length, position, request);
     }

@@ -88,7 +88,7 @@ final class RangeChecksums {
     }
 
     /** Returns the contribution of a prefix checksum after {@code bytes} more bytes. */
-    private static int shifted(int sum, long bytes) {
+    static int shifted(int sum, long bytes) {
         int power = ONE;
         int index = 3; // 2^3 bits per byte
         for (long left = bytes; left != 0; left >>>= 1) {

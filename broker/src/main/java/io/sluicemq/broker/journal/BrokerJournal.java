@@ -15,6 +15,7 @@ import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
+import io.sluicemq.store.OmittedRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -760,6 +761,11 @@ public final class BrokerJournal implements JournalListener {
             @Override
             public int retainedBytes() {
                 return batch.retainedBytes();
+            }
+
+            @Override
+            public @Nullable OmittedRange omittedRange() {
+                return batch.omittedRange();
             }
 
             @Override

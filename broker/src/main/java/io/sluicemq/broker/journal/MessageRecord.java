@@ -7,6 +7,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.store.ChunkSequence;
+import io.sluicemq.store.OmittedRange;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -94,7 +95,29 @@ public final class MessageRecord {
     private static final int MAX_PRIORITY = 0xFF;
     public static final int MAX_QUEUES = 0xFFFF;
 
+    /** A shorter list of queues costs less to copy than to omit. */
+    private static final int MIN_OMITTED_QUEUES = 64;
+
+    /** A long list of queue IDs, which a delivery does not need. {@link #afterOmission} must follow the read. */
+    public static final OmittedRange LONG_QUEUE_LIST = new OmittedRange() {
+        @Override
+        public int offset() {
+            return QUEUES_AT;
+        }
+
+        @Override
+        public int length(ByteBuffer prefix) {
+            return queueCount(prefix) < MIN_OMITTED_QUEUES ? 0 : Long.BYTES * queueCount(prefix);
+        }
+    };
+
     private MessageRecord() {}
+
+    /** Corrects the queue count of a payload that was read without its {@link #LONG_QUEUE_LIST}, and returns it. */
+    public static ByteBuffer afterOmission(ByteBuffer p) throws MalformedRecordException {
+        NumberCodec.require(p, QUEUES_AT);
+        return queueCount(p) < MIN_OMITTED_QUEUES ? p : p.putShort(p.position() + QUEUE_COUNT_AT, (short) 0);
+    }
 
     // ---- writing -------------------------------------------------------------------------------------------------------
 

@@ -16,6 +16,7 @@ import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -25,6 +26,7 @@ import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalReadCallback;
+import io.sluicemq.store.OmittedRange;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -265,6 +267,11 @@ final class QueueJournalAdapter implements QueueJournal {
             private int decoded;
 
             @Override
+            public OmittedRange omittedRange() {
+                return MessageRecord.LONG_QUEUE_LIST;
+            }
+
+            @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 if (decodeError != null) {
                     return;
@@ -272,7 +279,7 @@ final class QueueJournalAdapter implements QueueJournal {
                 context.counters.increment(Counter.PAGED_IN);
                 context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
                 try {
-                    Message message = queueHost.decode(payload).forQueue(queue.id());
+                    Message message = queueHost.decode(MessageRecord.afterOmission(payload)).forQueue(queue.id());
                     decodeError = corruption(message);
                     if (decodeError == null) {
                         batch.onMessage(message);
