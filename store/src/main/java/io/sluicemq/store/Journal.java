@@ -336,6 +336,11 @@ public final class Journal {
                 .anyMatch(each -> each.isIdle() && each.end <= checkpoint && each.neededUntil() > checkpoint);
     }
 
+    /** Returns blocking access to durable records. The caller must keep their segments from being deleted. */
+    public RecordSource records() {
+        return new SegmentRecordSource(disk, segments, journalId());
+    }
+
     /** Protects the selected segments that have a retained record now, or receive a record later. */
     public SegmentPin pin(SegmentPin.Filter filter) {
         SegmentPin pin = new SegmentPin(this, filter);

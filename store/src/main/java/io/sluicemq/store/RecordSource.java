@@ -3,7 +3,7 @@ package io.sluicemq.store;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
-/** Reads single records on the calling thread, while no broker uses the journal. */
+/** Reads single records on the calling thread, which must not be an event loop. */
 public interface RecordSource {
 
     /**

@@ -262,17 +262,17 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /**
-     * Appends a message record from another journal without retaining it. Only a checkpoint can make it take effect.
+     * Appends a message body or an index block from another journal without retaining it. Only a checkpoint can make it take effect.
      *
      * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
      */
-    public long appendImported(ByteBuffer record) {
+    public long appendImported(int type, ByteBuffer record) {
         long position = client.claim(record.remaining());
         if (position == JournalClient.NO_CAPACITY) {
             return NONE;
         }
         client.payload().put(record.duplicate());
-        endClaim(JournalRecordType.BODY, true);
+        endClaim(type, true);
         checkEnd(position);
         return position;
     }

@@ -8,7 +8,10 @@ import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.Journal;
@@ -25,6 +28,7 @@ import java.util.Map;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.zip.CRC32C;
 import org.agrona.collections.IntHashSet;
@@ -32,11 +36,11 @@ import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams a frozen virtual host as {@link ExportFrame}s. It holds the host's checkpoint chunks, the positions of its
- * records, one piece and one read batch. Owned by the host's home loop, but callable from any thread.
+ * Streams a frozen virtual host as {@link ExportFrame}s. It holds the host's checkpoint chunks, an
+ * {@link ExportCursor}, one piece and one read batch. Owned by the host's home loop, but callable from any thread.
  */
 public final class HostExport implements VirtualHostStore.Export {
-    /** The most heap that a position needs in its hash set. */
+    /** The heap of a position that a checkpoint chunk lists. */
     private static final int POSITION_BYTES = 16;
 
     private final VirtualHost host;
@@ -53,7 +57,11 @@ public final class HostExport implements VirtualHostStore.Export {
 
     private CompletableFuture<byte[]> request = new CompletableFuture<>();
     private @Nullable HostSnapshot snapshot;
-    private long[] unread = {};
+    private PositionCounts.Group group = new PositionCounts.Group(new long[0], new int[0]);
+    /** The number of messages of that group that have been sent. */
+    private int sent;
+    private int lastUses;
+    private long chunkBytes;
     /** The next chunk of the first message's body. */
     private int nextChunk;
     private long chargedBytes;
@@ -89,14 +97,21 @@ public final class HostExport implements VirtualHostStore.Export {
                 });
     }
 
-    /** A backlog can be far larger than the heap, and the export holds the position of each record. */
     private HostSnapshot requireMemory(HostSnapshot measured) {
-        long messages = measured.size().messages();
-        if (messages * POSITION_BYTES > home.memory.budget().budgetBytes()) {
-            throw new IllegalStateException("exporting " + messages + " messages needs " + messages * POSITION_BYTES
-                    + " bytes, which is more than limits.message-memory");
-        }
+        checkLimit(measured.unstoredEntries() * POSITION_BYTES);
         return measured;
+    }
+
+    private void checkLimit(long bytes) {
+        if (bytes > home.memory.budget().budgetBytes()) {
+            throw new IllegalStateException("the export needs " + bytes + " bytes, which is more than limits.message-memory");
+        }
+    }
+
+    private void updateCharge(HostSnapshot contents) {
+        long bytes = chunkBytes + contents.listed.heapBytes() + contents.cursor.heapBytes();
+        home.memory.adjustLater(bytes - chargedBytes);
+        chargedBytes = bytes;
     }
 
     private CompletableFuture<?> barrier() {
@@ -117,15 +132,14 @@ public final class HostExport implements VirtualHostStore.Export {
             return;
         }
         snapshot = second;
-        TreeSet<Long> groups = new TreeSet<>(second.records.keySet());
-        pin.narrow((start, end) -> groups.lower(end) instanceof Long group && group + HostSnapshot.GROUP_BYTES > start);
-        int records = second.records.values().stream().mapToInt(IntHashSet::size).sum();
-        chargedBytes = (long) records * POSITION_BYTES + second.chunks.stream().mapToLong(ByteBuffer::capacity).sum();
-        home.memory.adjustLater(chargedBytes);
+        TreeSet<Long> ranges = second.usedRanges;
+        pin.narrow((start, end) -> ranges.lower(end) instanceof Long range && range + HostSnapshot.RANGE_BYTES > start);
+        chunkBytes = second.chunks.stream().mapToLong(ByteBuffer::capacity).sum();
+        updateCharge(second);
         UUID secret = host.placement().secret();
         emit(ExportFrame.HEADER, RecordVersion.CURRENT.number(), CheckpointChunks.chunk(4 * Long.BYTES + Integer.BYTES)
                 .putLong(secret.getMostSignificantBits()).putLong(secret.getLeastSignificantBits())
-                .putLong(host.highestQueueId()).putLong(second.size().messages()).putInt(records).flip());
+                .putLong(host.highestQueueId()).putLong(second.unstoredEntries()).putInt(second.listed.size()).flip());
         size.complete(second.size());
     }
 
@@ -154,6 +168,8 @@ public final class HostExport implements VirtualHostStore.Export {
     private void fill() {
         try {
             requireOpen();
+            updateCharge(requireNonNull(snapshot));
+            checkLimit(snapshot.cursor.heapBytes());
             while (piece.hasRemaining() && !(ended && output.isEmpty())) {
                 if (output.peek() instanceof ByteBuffer first) {
                     ExportFrame.transfer(first, piece);
@@ -177,12 +193,24 @@ public final class HostExport implements VirtualHostStore.Export {
                 readChunk(body);
                 return false;
             }
-            emit(ExportFrame.MESSAGE, message.key(), messages.remove().payload());
-        } else if (unread.length > 0) {
+            emitMessage(messages.remove(), group.counts()[sent++]);
+        } else if (sent < group.positions().length) {
             readMessages();
             return false;
-        } else if (contents.records.pollFirstEntry() instanceof Map.Entry<Long, IntHashSet> group) {
-            unread = group.getValue().stream().mapToLong(offset -> group.getKey() + offset).sorted().toArray();
+        } else if (contents.listed.size() > 0) {
+            long[] positions = contents.listed.removeFirst().positions();
+            ByteBuffer payload = CheckpointChunks.chunk(Long.BYTES * positions.length);
+            payload.asLongBuffer().put(positions);
+            emit(ExportFrame.LISTED, 0, payload);
+        } else if (contents.cursor.pollComplete() instanceof IndexBlock block) {
+            readBlock(block, (queueId, found) -> emit(ExportFrame.BLOCK, block.position(), found.toRecord(queueId, block.firstSequence())));
+            return false;
+        } else if (contents.cursor.pollUnopened() instanceof IndexBlock block) {
+            readBlock(block, (_, found) -> contents.cursor.open(block, found));
+            return false;
+        } else if (contents.cursor.records.size() > 0) {
+            group = contents.cursor.records.removeFirst();
+            sent = 0;
         } else if (contents.chunks.poll() instanceof ByteBuffer chunk) {
             emit(ExportFrame.STATE, 0, chunk);
         } else {
@@ -219,12 +247,36 @@ public final class HostExport implements VirtualHostStore.Export {
         });
     }
 
+    private void emitMessage(ExportFrame message, int uses) {
+        if (uses != lastUses) {
+            lastUses = uses;
+            emit(ExportFrame.USES, uses, ByteBuffer.allocate(0));
+        }
+        emit(ExportFrame.MESSAGE, message.key(), message.payload());
+    }
+
+    /** @param handler receives the ID of the queue, and the contents without the transient messages */
+    private void readBlock(IndexBlock block, BiConsumer<Long, BlockContents> handler) {
+        read(new long[] {block.position()}, (records, failure) -> {
+            if (failure != null) {
+                return false;
+            }
+            try {
+                handler.accept(BlockContents.queueId(records.getFirst()), BlockContents.ofRecord(block, records.getFirst()));
+                return true;
+            } catch (MalformedRecordException e) {
+                request.completeExceptionally(new IllegalStateException(e.getMessage(), e));
+                return false;
+            }
+        });
+    }
+
     private void readMessages() {
+        long[] unread = Arrays.copyOfRange(group.positions(), sent, group.positions().length);
         read(unread, (records, failure) -> {
             for (int i = 0; i < records.size(); i++) {
                 messages.add(new ExportFrame(ExportFrame.MESSAGE, unread[i], records.get(i)));
             }
-            unread = Arrays.copyOfRange(unread, records.size(), unread.length);
             return failure == null;
         });
     }

@@ -10,8 +10,10 @@ import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.ChunkIndex;
@@ -21,6 +23,7 @@ import io.sluicemq.store.JournalState;
 import io.sluicemq.store.SegmentPin;
 import io.sluicemq.store.disk.RecordVersion;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.zip.CRC32C;
@@ -32,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * crash before {@link #finish} therefore leaves nothing to undo. Owned by one loop, but callable from any thread.
  */
 public final class HostImport implements VirtualHostStore.Import {
-    /** The heap of a queue's index entry, and also of a record's old and new position. */
+    /** The heap of a queue's index entry. */
     private static final int ENTRY_BYTES = 16;
 
     /** Creates the virtual host from state whose records are retained. It runs on the worker. */
@@ -63,6 +66,11 @@ public final class HostImport implements VirtualHostStore.Import {
     private @Nullable ExportFrame blocked;
     private @Nullable UUID secret;
     private @Nullable Renumbering renumbering;
+    private @Nullable ImportedPositions positions;
+    /** The translated contents of the latest index block. */
+    private BlockContents block = new BlockContents(List.of(), List.of());
+    private long uses;
+    private long entryBytes;
     private long chargedBytes;
     private boolean ended;
     private boolean closed;
@@ -74,6 +82,7 @@ public final class HostImport implements VirtualHostStore.Import {
         this.journal = journal;
         this.queueIds = queueIds;
         this.state = new JournalReplayer(settings);
+        state.begin(journal.records());
         this.worker = worker;
         this.installer = installer;
         this.start = journal.end();
@@ -108,6 +117,9 @@ public final class HostImport implements VirtualHostStore.Import {
                 if (blocked != null) {
                     return;
                 }
+            }
+            if (positions != null) {
+                charge(positions.heapBytes());
             }
             // One piece per sync keeps the import from delaying the confirms of other virtual hosts.
             CompletableFuture<Void> written = request;
@@ -144,6 +156,10 @@ public final class HostImport implements VirtualHostStore.Import {
         if (frame.kind() == ExportFrame.MESSAGE) {
             MessageRecord.check(frame.payload());
             MessageRecord.renumber(frame.payload(), requireNonNull(renumbering)::id, id -> bodies.get(id).id());
+        } else if (frame.kind() == ExportFrame.BLOCK) {
+            long queueId = requireNonNull(renumbering).id(frame.payload().getLong());
+            block = BlockContents.decode(frame.payload(), 0).relocate(positions()::copyOf, positions()::take);
+            return new ExportFrame(frame.kind(), frame.key(), block.toRecord(queueId, 0));
         }
         return frame;
     }
@@ -152,6 +168,11 @@ public final class HostImport implements VirtualHostStore.Import {
     private boolean apply(ExportFrame frame) throws MalformedRecordException {
         switch (frame.kind()) {
             case ExportFrame.HEADER -> begin(frame.key(), frame.payload());
+            case ExportFrame.LISTED -> positions().addListed(frame.payload());
+            case ExportFrame.USES -> uses = frame.key();
+            case ExportFrame.BLOCK -> {
+                return appendBlock(frame.key(), frame.payload());
+            }
             case ExportFrame.BODY -> {
                 return appendBody(frame.key(), frame.payload());
             }
@@ -178,17 +199,33 @@ public final class HostImport implements VirtualHostStore.Import {
         secret = new UUID(header.getLong(), header.getLong());
         // A queue that is declared again must not get an earlier queue's ID, and with it its duplicate IDs.
         queueIds.add(Math.max(0, header.getLong() + 1 - queueIds.sum()));
-        long messages = header.getLong();
-        int records = header.getInt();
-        long bytes = (messages + records) * ENTRY_BYTES;
-        long limit = context.memory.budget().budgetBytes() / 2;
-        if (bytes > limit) {
-            throw new IllegalStateException("importing " + messages + " messages needs " + bytes
-                    + " bytes, which is more than half of limits.message-memory");
+        entryBytes = header.getLong() * ENTRY_BYTES;
+        int listed = header.getInt();
+        charge(ImportedPositions.initialHeapBytes(listed));
+        positions = new ImportedPositions(start, listed);
+        renumbering = new Renumbering(positions, queueIds::getAndIncrement);
+    }
+
+    private ImportedPositions positions() {
+        return requireNonNull(positions);
+    }
+
+    private void charge(long positionBytes) {
+        long bytes = entryBytes + positionBytes;
+        if (bytes > context.memory.budget().budgetBytes() / 2) {
+            throw new IllegalStateException("the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
         }
+        context.memory.adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;
-        context.memory.adjustLater(bytes);
-        renumbering = new Renumbering(records, queueIds::getAndIncrement);
+    }
+
+    private boolean appendBlock(long exported, ByteBuffer record) {
+        long position = context.journal().appendImported(JournalRecordType.INDEX_BLOCK, record);
+        if (position == BrokerJournal.NONE) {
+            return false;
+        }
+        positions().onBlockCopied(exported, block.summarize(position, record.remaining(), 0, 0));
+        return true;
     }
 
     private boolean appendBody(long id, ByteBuffer bytes) {
@@ -208,11 +245,11 @@ public final class HostImport implements VirtualHostStore.Import {
     }
 
     private boolean appendMessage(long exported, ByteBuffer record) {
-        long position = context.journal().appendImported(record);
+        long position = context.journal().appendImported(JournalRecordType.BODY, record);
         if (position == BrokerJournal.NONE) {
             return false;
         }
-        requireNonNull(renumbering).onCopied(exported, position);
+        positions().onCopied(exported, position, uses);
         if (MessageRecord.isChunked(record)) {
             bodiesByPosition.put(position, journal.chunks().find(MessageRecord.sequenceId(record)));
         }
@@ -263,6 +300,7 @@ public final class HostImport implements VirtualHostStore.Import {
         bodies.values().forEach(ChunkSequence::release);
         pin.close();
         renumbering = null;
+        positions = null;
         context.memory.adjustLater(-chargedBytes);
         context.journal().onUnpinned();
     }

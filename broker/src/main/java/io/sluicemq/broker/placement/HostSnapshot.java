@@ -12,6 +12,7 @@ import io.sluicemq.broker.queue.QueueGauges;
 import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.QueueSections;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
@@ -21,8 +22,10 @@ import io.sluicemq.store.ChunkSequence;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.zip.CRC32C;
 import org.agrona.collections.IntHashSet;
@@ -33,14 +36,17 @@ import org.jspecify.annotations.Nullable;
  * uses it at a time.
  */
 public final class HostSnapshot {
-    /** The records are grouped by 1 MiB of the journal, so that sorting a group does not delay a loop. */
-    static final int GROUP_BYTES = 1 << 20;
+    /** The granularity of {@link #usedRanges}. */
+    static final int RANGE_BYTES = 1 << 20;
     private static final int QUEUES_PER_ITERATION = 64;
 
-    /** Empty unless the contents are kept, as is {@link #records}. */
+    /** Empty unless the contents are kept, as are the next three fields. */
     final ArrayDeque<ByteBuffer> chunks = new ArrayDeque<>();
-    /** The offsets of the message records, by the position of their group. */
-    final TreeMap<Long, IntHashSet> records = new TreeMap<>();
+    final ExportCursor cursor = new ExportCursor();
+    /** The positions that the chunks mention. */
+    final PositionCounts listed = new PositionCounts();
+    /** The start of each range of the journal that has a message or an index block. */
+    final TreeSet<Long> usedRanges = new TreeSet<>();
     /** By their ID. The snapshot does not retain them. */
     final Map<Long, ChunkSequence> largeBodies = new HashMap<>();
 
@@ -48,6 +54,9 @@ public final class HostSnapshot {
     private final boolean keepsContents;
     private final CRC32C checksum = new CRC32C();
     private final ByteBuffer section = CheckpointChunks.chunk(CheckpointChunks.CHUNK_BYTES);
+    /** Translating a chunk shows which positions the import will look up. */
+    private final Renumbering dryRun = new Renumbering(new PositionRecorder(), () -> 0);
+    private long unstoredEntries;
     private long messages;
     private long bytes;
     private long nonPersistent;
@@ -72,6 +81,11 @@ public final class HostSnapshot {
         return new VirtualHostSize(messages, bytes, nonPersistent);
     }
 
+    /** Returns the number of index entries that are in the chunks instead of in blocks. */
+    long unstoredEntries() {
+        return unstoredEntries;
+    }
+
     boolean hasSameContents(HostSnapshot other) {
         return checksum.getValue() == other.checksum.getValue() && size().equals(other.size());
     }
@@ -94,6 +108,44 @@ public final class HostSnapshot {
         }
     }
 
+    private void addQueueChunk(ByteBuffer chunk) {
+        add(chunk);
+        try {
+            if (keepsContents) {
+                dryRun.translate(chunk.slice().order(chunk.order()), _ -> {});
+            }
+        } catch (MalformedRecordException e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        }
+    }
+
+    private void markUsed(long position) {
+        if (keepsContents) {
+            usedRanges.add(position - position % RANGE_BYTES);
+        }
+    }
+
+    private final class PositionRecorder implements QueueSections.PositionMap {
+        @Override
+        public long find(long position) {
+            if (position >= 0) {
+                listed.add(position, 0);
+            }
+            return position;
+        }
+
+        @Override
+        public long floor(long position) {
+            return find(position);
+        }
+
+        @Override
+        public IndexBlock copyOf(IndexBlock block) {
+            cursor.add(List.of(block));
+            return block;
+        }
+    }
+
     private final class QueueCollector {
         private final LoopContext context;
         private final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -102,9 +154,8 @@ public final class HostSnapshot {
         /** The messages of the current queue that no section has listed. */
         private long unlisted;
         private @Nullable IndexBlockStore blocks;
-        /** The blocks of {@link #indexSection} that have yet to be replaced by their entries. */
+        /** The blocks whose messages have yet to be counted and searched for large bodies. */
         private final ArrayDeque<IndexBlock> unread = new ArrayDeque<>();
-        private @Nullable IndexSection indexSection;
 
         QueueCollector(LoopContext context) {
             this.context = context;
@@ -130,7 +181,8 @@ public final class HostSnapshot {
             }
             if (!done.isDone() && unread.poll() instanceof IndexBlock block) {
                 requireNonNull(blocks).read(block, contents -> {
-                    addContents(contents);
+                    markUsed(block.position());
+                    addContents(contents, this::countRecord);
                     run();
                 }, done::completeExceptionally);
             } else if (!done.isDone()) {
@@ -138,24 +190,20 @@ public final class HostSnapshot {
             }
         }
 
-        private void addContents(BlockContents contents) {
+        private void addContents(BlockContents contents, RecoveredMessages.RecordRetainer out) {
             contents.blocks().reversed().forEach(unread::addFirst);
-            if (!contents.entries().isEmpty()) {
-                requireNonNull(indexSection).encodeWith(contents.entries(), HostSnapshot.this::add);
-            }
             unlisted -= contents.entries().size();
-            contents.entries().forEach(each -> addRecord(each.position(), each.share()));
+            contents.entries().forEach(each -> out.retain(each.position(), each.share()));
         }
 
         private void step() throws MalformedRecordException {
             if (current != null) {
                 current = current.encodeNext(section.clear()) ? current : null;
-                if (IndexSection.isAt(section.flip())) {
-                    indexSection = IndexSection.decode(section);
-                    addContents(indexSection.contents());
+                addQueueChunk(section.flip());
+                if (IndexSection.isAt(section)) {
+                    addContents(IndexSection.decode(section).contents(), this::addRecord);
                     return;
                 }
-                add(section);
                 QueueSections.forEachRecord(section, (position, share) -> {
                     unlisted--;
                     addRecord(position, share);
@@ -167,7 +215,7 @@ public final class HostSnapshot {
                 blocks = queue.journal().indexBlocks();
                 QueueGauges gauges = queue.gauges();
                 unlisted = (long) gauges.ready() + gauges.unsettled() + gauges.delayed() + gauges.pendingDeadLetters();
-                current = CheckpointChunks.beginQueue(queue, HostSnapshot.this::add);
+                current = CheckpointChunks.beginQueue(queue, HostSnapshot.this::addQueueChunk);
                 if (current != null && queue.hasPrepared()) {
                     queue.prepared()
                             .snapshot(held -> held.sends().forEach(send -> addRecord(send.position(), send.share())));
@@ -178,16 +226,21 @@ public final class HostSnapshot {
         }
 
         private void addRecord(long position, int share) {
+            countRecord(position, share);
+            unstoredEntries++;
+            if (keepsContents) {
+                cursor.records.add(position, 0);
+            }
+        }
+
+        private void countRecord(long position, int share) {
             messages++;
             bytes += share;
             if (context.journal().chunks().linkedTo(position) instanceof ChunkSequence body
                     && largeBodies.put(body.id(), body) == null) {
                 bytes += body.length();
             }
-            if (keepsContents) {
-                int offset = (int) (position % GROUP_BYTES);
-                records.computeIfAbsent(position - offset, _ -> new IntHashSet()).add(offset);
-            }
+            markUsed(position);
         }
     }
 }

@@ -19,47 +19,25 @@ import java.util.function.LongSupplier;
 import org.agrona.collections.Long2LongHashMap;
 
 /** Translates the IDs and positions of an exported virtual host into those of the importing journal. */
-final class Renumbering implements QueueSections.PositionMap {
+final class Renumbering {
     private final LongSupplier newIds;
     /** Queues, sessions, streams and XA branches share their IDs. */
     private final Long2LongHashMap ids = new Long2LongHashMap(-1);
-    private final long[] from;
-    private final long[] to;
-    private int count;
+    private final QueueSections.PositionMap positions;
 
-    Renumbering(int records, LongSupplier newIds) {
+    Renumbering(QueueSections.PositionMap positions, LongSupplier newIds) {
+        this.positions = positions;
         this.newIds = newIds;
-        this.from = new long[records];
-        this.to = new long[records];
     }
 
     long id(long exported) {
         return ids.computeIfAbsent(exported, (long _) -> newIds.getAsLong());
     }
 
-    /** Call in ascending order. */
-    void onCopied(long exported, long position) {
-        from[count] = exported;
-        to[count++] = position;
-    }
-
-    @Override
-    public long find(long position) {
-        int index = Arrays.binarySearch(from, 0, count, position);
-        return index < 0 ? -1 : to[index];
-    }
-
-    @Override
-    public long floor(long position) {
-        int found = Arrays.binarySearch(from, 0, count, position);
-        int index = found >= 0 ? found : -found - 2;
-        return index < 0 ? QueueEntry.NOT_JOURNALED : to[index];
-    }
-
     /** Passes on the equivalent of a checkpoint chunk. An unknown type fails the import, so nothing is left behind. */
     void translate(ByteBuffer chunk, Consumer<ByteBuffer> out) throws MalformedRecordException {
         if (RecoveredMessages.isSection(chunk)) {
-            QueueSections.relocate(chunk, id(RecoveredMessages.queueId(chunk)), this, out);
+            QueueSections.relocate(chunk, id(RecoveredMessages.queueId(chunk)), positions, out);
             return;
         }
         byte type = chunk.get();
@@ -105,7 +83,7 @@ final class Renumbering implements QueueSections.PositionMap {
                         mark.user());
             case BridgeRecord.Transfers sent -> new BridgeRecord.Transfers(
                     id(sent.queueId()), sent.lastNumber(), sent.link(), sent.peerNode(), sent.changes().stream()
-                            .map(each -> new BridgeRecord.NumberedPosition(each.number(), find(each.position())))
+                            .map(each -> new BridgeRecord.NumberedPosition(each.number(), positions.find(each.position())))
                             .toList());
             case BridgeRecord.MarkForgotten _ -> throw unexpected(record);
         };
@@ -128,13 +106,13 @@ final class Renumbering implements QueueSections.PositionMap {
                     branch.startedMillis(), branch.host(), branch.xid(), branch.user(), branch.directReplies());
             case XaRecord.Held held -> new XaRecord.Held(id(held.branch()), id(held.queueId()),
                     held.sends().stream().map(this::send).toList(),
-                    held.acknowledged().stream().map(this::find).filter(position -> position >= 0).toList());
+                    held.acknowledged().stream().map(positions::find).filter(position -> position >= 0).toList());
             case XaRecord.Resolved _ -> throw unexpected(record);
         };
     }
 
     private XaRecord.Send send(XaRecord.Send send) {
-        return new XaRecord.Send(require(send.position()), send.share(), send.headerBytes(), send.bodyBytes(),
+        return new XaRecord.Send(positions.require(send.position()), send.share(), send.headerBytes(), send.bodyBytes(),
                 send.priority(), send.ttlMillis(), send.notBeforeMillis());
     }
 

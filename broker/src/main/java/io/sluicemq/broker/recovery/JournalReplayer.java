@@ -66,7 +66,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
     private final AddressSettings settings;
     private long highestQueueId;
-    /** Null for an import, which has no index blocks. */
+    /** Null until {@link #begin}. */
     private @Nullable RecordSource source;
     private final List<Long> keptSegments = new ArrayList<>();
     /** The checkpoint's position, or 0 if there is none. */

@@ -86,6 +86,7 @@ class IndexBlockScheduleIT {
                 client.binds("amq.fanout", queue);
                 queued.put(queue, new TreeMap<>());
             }
+            client.does(client.client::close);
             use(broker);
         }
 
@@ -99,7 +100,7 @@ class IndexBlockScheduleIT {
         long go() {
             for (int step = 0; step < STEPS; step++) {
                 String queue = QUEUES.get(random.nextInt(2));
-                switch (random.nextInt(20)) {
+                switch (random.nextInt(21)) {
                     case 0, 1, 2, 3, 4 -> publish(queue);
                     case 5, 6 -> consume(queue, null, random.nextInt(80));
                     case 7, 8 -> consume(queue, new Every(5, random.nextInt(5)), random.nextInt(80));
@@ -107,6 +108,7 @@ class IndexBlockScheduleIT {
                     case 12, 13, 14 -> checkpoint();
                     case 15, 16 -> crash();
                     case 17 -> purgeRarely(queue);
+                    case 20 -> move();
                     default -> broker.loops.passTime(TimeUnit.MILLISECONDS.toNanos(random.nextInt(2_000)));
                 }
                 for (int i = random.nextInt(300); i > 0; i--) {
@@ -236,6 +238,13 @@ class IndexBlockScheduleIT {
             queued.values().forEach(messages -> messages.values().removeIf(each -> !each.durable));
             use(broker.crashAndReopen());
             recoveredBlocks += broker.indexBlocks();
+        }
+
+        private void move() {
+            settle(Outcome.RELEASED);
+            queued.values().forEach(messages -> messages.values().removeIf(each -> !each.durable));
+            client.does(client.client::close);
+            use(broker.moveToNewBroker());
         }
 
         private void drain() {

@@ -3,7 +3,9 @@ package io.sluicemq.broker.engine;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageAdmin;
 import io.sluicemq.api.admin.MessageSelection;
@@ -13,6 +15,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.store.disk.Disk;
@@ -30,6 +33,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -258,6 +262,92 @@ class IndexBlockTest {
         assertThat(broker.disk.usedBytes()).isLessThan(full / 2);
         use(broker.crashAndReopen());
         assertThat(client.depth("q")).isZero();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldMoveABacklogWhoseIndexExceedsTheMemoryOfBothBrokers(boolean scheduled) {
+        start(Map.of());
+        fill(20 * COUNT, i -> scheduled ? scheduled(i) : plain(i));
+        List<String> expected = new ArrayList<>(numbers(0, 20 * COUNT));
+        expected.sort(Comparator.comparingInt(each -> scheduled ? delayOf(Integer.parseInt(each)) : 0));
+        client.does(client.client::close);
+
+        use(broker.moveToNewBroker());
+
+        assertThat(broker.messageBytes()).isLessThan(48 << 10);
+        assertThat(broker.retainedRecords()).isEqualTo(20 * COUNT);
+        use(broker.crashAndReopen());
+        pass(2 * HOUR_MILLIS);
+        assertThat(drain("q").texts()).isEqualTo(expected);
+        assertThat(broker.indexBlocks()).isZero();
+    }
+
+    @Test
+    void shouldThrottleAProducerUntilTheDropsHaveCaughtUp() {
+        start(Map.of("x-max-length", 400));
+        fill(COUNT, IndexBlockTest::plain);
+        List<Boolean> throttled = new ArrayList<>();
+        Producer producer = new Producer(client.loop) {
+            @Override
+            protected void onThrottleChanged(boolean throttle) {
+                throttled.add(throttle);
+            }
+
+            @Override
+            public String description() {
+                return "test";
+            }
+
+            @Override
+            protected void onParkedChanged() {}
+
+            @Override
+            public void onRejected(BrokerError error) {
+                throw new AssertionError(error);
+            }
+        };
+
+        broker.pauseDisk();
+        client.does(() -> IntStream.range(COUNT, COUNT + 100).forEach(i -> client.client.producers().publish(plain(i), null, producer)));
+        assertThat(throttled).containsExactly(true);
+        broker.resumeDisk();
+
+        assertThat(throttled).containsExactly(true, false);
+        assertThat(drain("q").texts()).isEqualTo(numbers(COUNT - 300, COUNT + 100));
+    }
+
+    @Test
+    void shouldPageInTheMessagesOfALargeFanOut() {
+        use(JournaledTestBroker.fresh(1));
+        for (int i = 0; i < 100; i++) {
+            client.declaresDurable("q" + i, Map.of());
+            client.binds("amq.fanout", "q" + i);
+        }
+        numbers(0, 5).forEach(text -> client.does(() -> client.client.producers().publish(JournaledTestBroker.persistent("amq.fanout", "", text), null)));
+        use(broker.stopAndReopen());
+
+        assertThat(drain("q7").texts()).isEqualTo(numbers(0, 5));
+        assertThat(broker.counters().get(Counter.PAGED_IN_BYTES)).isBetween(1L, 100L * Long.BYTES);
+    }
+
+    @Test
+    @Tag("extended")
+    void shouldKeepRedeliveredFlagsWithoutAMarkForEachCompactedMessage() {
+        start(Map.of("x-max-priority", 1));
+        use(broker.stopAndReopen(broker.setup.withMemory(16 << 20)));
+        fill(60 * COUNT, i -> i % 2 == 0 ? plain(i) : JournaledTestBroker.persistent("other", "x".repeat(400)));
+        client.does(() -> client.client.producers().publish(TestBroker.message("", "q", "last", true, 1, Message.NO_TTL), null));
+        assertThat(client.consumes("q", 1).texts()).containsExactly("last");
+        use(broker.stopAndReopen());
+        long segments = fileSizes(".log").count();
+
+        purgeAndCompact("other");
+        use(broker.stopAndReopen());
+
+        assertThat(fileSizes(".log").count()).isLessThan(segments / 4);
+        assertThat(fileSizes("checkpoint").max().orElseThrow()).isLessThan(256 << 10);
+        assertThat(drain("q").deliveries).hasSize(30 * COUNT + 1).allMatch(Delivery::redelivered);
     }
 
     private void purgeAndCompact(String queue) {

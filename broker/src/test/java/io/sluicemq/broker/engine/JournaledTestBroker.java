@@ -3,6 +3,7 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
@@ -134,6 +135,32 @@ final class JournaledTestBroker extends TestBroker {
         checkpoint();
         store.close();
         return open(next, disk, loops);
+    }
+
+    /** Moves the default virtual host, which must have no clients, to a broker with an empty disk. */
+    JournaledTestBroker moveToNewBroker() {
+        JournaledTestBroker target = open(setup, new SimulatedDisk(), loops);
+        VirtualHostStore from = engine.virtualHostStore(Runnable::run);
+        VirtualHostStore to = target.engine.virtualHostStore(Runnable::run);
+        await(from.freeze("/", 1));
+        target.await(to.delete("/"));
+        VirtualHostStore.Export export = from.export("/");
+        await(export.size());
+        VirtualHostStore.Import copy = to.beginImport("/", 1, 1);
+        for (byte[] piece = await(export.next()); piece.length > 0; piece = await(export.next())) {
+            target.await(copy.write(piece));
+        }
+        target.await(copy.finish());
+        target.await(to.activate("/", 1));
+        return target;
+    }
+
+    private <T> T await(CompletableFuture<T> step) {
+        settle();
+        if (!step.isDone()) {
+            throw new AssertionError("the step has not completed");
+        }
+        return step.join();
     }
 
     void checkpoint() {

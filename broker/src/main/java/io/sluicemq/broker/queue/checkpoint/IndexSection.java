@@ -45,15 +45,18 @@ public record IndexSection(long queueId, int level, long nextSequence, long repl
         contents.encode(out, -shift);
     }
 
+    ByteBuffer encode() {
+        int items = 1 + contents.blocks().size() + contents.entries().size();
+        ByteBuffer section = ByteBuffer.allocate(items * BlockContents.MAX_ITEM_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        encode(section, 0);
+        return ByteBuffer.wrap(Arrays.copyOf(section.array(), section.position())).order(section.order());
+    }
+
     /** Passes on one or more sections like this one, which hold these entries instead of its contents. */
     public void encodeWith(List<IndexEntry> entries, Consumer<ByteBuffer> out) {
         for (int from = 0; from == 0 || from < entries.size(); from += MAX_ITEMS) {
             List<IndexEntry> part = entries.subList(from, Math.min(entries.size(), from + MAX_ITEMS));
-            ByteBuffer section = ByteBuffer.allocate((1 + part.size()) * BlockContents.MAX_ITEM_BYTES)
-                    .order(ByteOrder.LITTLE_ENDIAN);
-            new IndexSection(queueId, level, nextSequence, replacedBlock, new BlockContents(List.of(), part))
-                    .encode(section, 0);
-            out.accept(ByteBuffer.wrap(Arrays.copyOf(section.array(), section.position())).order(section.order()));
+            out.accept(new IndexSection(queueId, level, nextSequence, replacedBlock, new BlockContents(List.of(), part)).encode());
         }
     }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
@@ -16,6 +17,9 @@ public final class QueueSections {
 
         /** Returns the new position of the last copied record up to a position, or -1. */
         long floor(long position);
+
+        /** Returns the reference to the copy of an index block. */
+        IndexBlock copyOf(IndexBlock block);
 
         /** @throws IllegalStateException if the record was not copied */
         default long require(long position) {
@@ -50,13 +54,8 @@ public final class QueueSections {
             throws MalformedRecordException {
         if (IndexSection.isAt(section)) {
             IndexSection exported = IndexSection.decode(section);
-            if (!exported.contents().blocks().isEmpty()) {
-                throw new MalformedRecordException("the export refers to an index block");
-            }
-            new IndexSection(queueId, exported.level(), exported.nextSequence(), IndexSection.NO_BLOCK,
-                    exported.contents())
-                    .encodeWith(exported.contents().entries().stream()
-                            .map(each -> each.movedTo(positions.require(each.position()))).toList(), out);
+            out.accept(new IndexSection(queueId, exported.level(), exported.nextSequence(), IndexSection.NO_BLOCK,
+                    exported.contents().relocate(positions::copyOf, positions::require)).encode());
             return;
         }
         ByteBuffer copy =

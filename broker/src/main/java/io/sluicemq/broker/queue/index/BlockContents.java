@@ -8,6 +8,8 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.LongUnaryOperator;
+import java.util.function.UnaryOperator;
 
 /**
  * The contents of an {@link IndexBlock}, or of a checkpoint section that refers to blocks.
@@ -67,6 +69,12 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
         return new BlockContents(
                 blocks.stream().filter(IndexBlock::hasDurable).map(IndexBlock::withoutTransient).toList(),
                 entries.stream().filter(IndexEntry::isDurable).toList());
+    }
+
+    /** Returns the equivalent contents in another journal. */
+    public BlockContents relocate(UnaryOperator<IndexBlock> copies, LongUnaryOperator positions) {
+        return new BlockContents(blocks.stream().map(copies).toList(),
+                entries.stream().map(each -> each.movedTo(positions.applyAsLong(each.position()))).toList());
     }
 
     private IndexBlock.Totals totals(boolean durableOnly) {

@@ -81,4 +81,10 @@ public record IndexBlock(
     public boolean overlaps(long lowest, long highest) {
         return minPosition <= highest && maxPosition >= lowest;
     }
+
+    /** Returns the reference to a copy of this block in another journal, whose positions {@code copy} has. */
+    public IndexBlock copiedTo(IndexBlock copy) {
+        return new IndexBlock(copy.position, copy.payloadBytes, isDirectory, firstSequence, lastSequence, earliestMillis,
+                latestMillis, copy.minPosition, copy.maxPosition, totals, durable);
+    }
 }
