@@ -200,7 +200,7 @@ public final class CrashCampaign implements Callable<Integer> {
                 findings.fault("restart " + (round - 1) + ": " + e.getMessage());
             }
             inspectLog(workDir, afterGracefulStop);
-            countRecycledSegments(workDir.resolve("data/log"));
+            countCoverage(workDir.resolve("data/log"));
             if (copy && round <= rounds && findings.faultCount() == 0) {
                 FileTrees.delete(workDir.resolve("crashed"));
                 copy(workDir.resolve("data"), workDir.resolve("crashed"));
@@ -294,9 +294,12 @@ public final class CrashCampaign implements Callable<Integer> {
         out.printf("round %d: %s after %,d ms of load%n", round, graceful ? "stopped" : "killed", millis);
     }
 
-    private void countRecycledSegments(Path journal) throws IOException {
+    private void countCoverage(Path journal) throws IOException {
         if (!Files.isDirectory(journal)) {
             return; // the broker did not start
+        }
+        if (RotatingBacklog.isCheckpointedInBlocks(journal)) {
+            findings.count("rounds that ended with index blocks in the checkpoint");
         }
         try (Stream<Path> files = Files.list(journal)) {
             for (Path segment : files.filter(file -> file.toString().endsWith(".log")).toList()) {

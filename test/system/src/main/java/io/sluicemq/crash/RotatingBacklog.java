@@ -3,8 +3,14 @@ package io.sluicemq.crash;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 
 /**
  * A queue that is long enough for its index to be stored in the journal. Each transaction replaces messages at its head by
@@ -17,6 +23,9 @@ public final class RotatingBacklog implements CrashLoadClient {
 
     private static final String QUEUE = "backlog";
     private static final int BATCH = 250;
+    private static final int CHECKPOINT_HEADER_BYTES = 64;
+    private static final int CHUNK_HEADER_BYTES = 8;
+    private static final int INDEX_SECTION = 9;
 
     /** The first number in the queue, unless a commit with an unknown outcome has advanced it by a batch. */
     private long first;
@@ -31,6 +40,21 @@ public final class RotatingBacklog implements CrashLoadClient {
                 commitBatch(channel, id);
             }
         }
+    }
+
+    /** Returns whether the latest checkpoint in a journal directory refers to index blocks. */
+    public static boolean isCheckpointedInBlocks(Path journal) throws IOException {
+        Optional<Path> latest;
+        try (Stream<Path> files = Files.list(journal)) {
+            latest = files.filter(file -> file.getFileName().toString().matches("checkpoint-[0-9a-f]+")).max(Path::compareTo);
+        }
+        ByteBuffer in = ByteBuffer.wrap(latest.isEmpty() ? new byte[0] : Files.readAllBytes(latest.get())).order(ByteOrder.LITTLE_ENDIAN);
+        for (int at = CHECKPOINT_HEADER_BYTES; at < in.limit() && in.getInt(at) > 0; at += CHUNK_HEADER_BYTES + in.getInt(at)) {
+            if (in.get(at + CHUNK_HEADER_BYTES) == INDEX_SECTION) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private static void commitBatch(Channel channel, long firstId) throws IOException {

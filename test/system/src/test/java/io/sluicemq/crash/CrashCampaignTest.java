@@ -34,7 +34,7 @@ class CrashCampaignTest {
 
         assertThat(exit).as("output: %s", printed()).isZero();
         assertThat(printed()).contains("--seed ", "killed after", "confirmed", "transactions committed",
-                "messages found after restarts");
+                "messages found after restarts", "index blocks in the checkpoint");
         assertThat(dir).doesNotExist();
     }
 

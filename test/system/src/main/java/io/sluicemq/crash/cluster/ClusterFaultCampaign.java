@@ -150,6 +150,11 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
                 return true;
             }
         });
+        // A new leader reads index blocks only if its checkpoint refers to them.
+        cluster.await("a checkpoint refers to index blocks", () -> {
+            rotate(cluster, backlog, 1);
+            return RotatingBacklog.isCheckpointedInBlocks(cluster.data("a").resolve("log"));
+        });
         for (int round = 1; round <= count; round++) {
             if (pending.isEmpty()) {
                 pending.addAll(faults);
