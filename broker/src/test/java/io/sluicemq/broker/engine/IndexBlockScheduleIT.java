@@ -86,7 +86,7 @@ class IndexBlockScheduleIT {
                 client.binds("amq.fanout", queue);
                 queued.put(queue, new TreeMap<>());
             }
-            client.does(client.client::close);
+            client.<Void>asks(client.client::close).result();
             use(broker);
         }
 
@@ -243,7 +243,7 @@ class IndexBlockScheduleIT {
         private void move() {
             settle(Outcome.RELEASED);
             queued.values().forEach(messages -> messages.values().removeIf(each -> !each.durable));
-            client.does(client.client::close);
+            client.<Void>asks(client.client::close).result();
             use(broker.moveToNewBroker());
         }
 

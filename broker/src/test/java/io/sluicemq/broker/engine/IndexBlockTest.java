@@ -271,7 +271,7 @@ class IndexBlockTest {
         fill(20 * COUNT, i -> scheduled ? scheduled(i) : plain(i));
         List<String> expected = new ArrayList<>(numbers(0, 20 * COUNT));
         expected.sort(Comparator.comparingInt(each -> scheduled ? delayOf(Integer.parseInt(each)) : 0));
-        client.does(client.client::close);
+        client.<Void>asks(client.client::close).result();
 
         use(broker.moveToNewBroker());
 
