@@ -266,6 +266,7 @@ class IndexBlockTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("full")
     void shouldMoveABacklogWhoseIndexExceedsTheMemoryOfBothBrokers(boolean scheduled) {
         start(Map.of());
         fill(20 * COUNT, i -> scheduled ? scheduled(i) : plain(i));
@@ -343,6 +344,9 @@ class IndexBlockTest {
         long segments = fileSizes(".log").count();
 
         purgeAndCompact("other");
+        for (long i = 0; i < 3 * segments; i++) {
+            pass(1000); // compaction pauses after each batch
+        }
         use(broker.stopAndReopen());
 
         assertThat(fileSizes(".log").count()).isLessThan(segments / 4);
