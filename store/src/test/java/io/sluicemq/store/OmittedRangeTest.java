@@ -55,7 +55,8 @@ class OmittedRangeTest {
 
     @BeforeEach
     void start() throws IOException {
-        journal = SimulatedJournal.started(disk, SimulatedJournal.SMALL.withSegmentBytes(256 << 10).withReads(1, 4, 256 << 10, 8192));
+        journal = SimulatedJournal.started(disk,
+                SimulatedJournal.SMALL.withSegmentBytes(256 << 10).withReads(1, 4, 256 << 10, 8192));
     }
 
     private long[] append(String... payloads) {
@@ -81,7 +82,8 @@ class OmittedRangeTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"0, CorruptJournalException", "1, CorruptJournalException", "10000, +2b", "20002, CorruptJournalException"})
+    @CsvSource({"0, CorruptJournalException", "1, CorruptJournalException", "10000, +2b",
+        "20002, CorruptJournalException"})
     void shouldVerifyEveryDeliveredByteWithoutReadingARepeatedRange(int damaged, String expected) throws IOException {
         long[] positions = append("+1" + RANGE + "a", "+2" + RANGE + "b");
         try (DiskFile file = disk.open(SegmentHeader.fileName(0))) {

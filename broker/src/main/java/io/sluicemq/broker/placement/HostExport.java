@@ -24,14 +24,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.zip.CRC32C;
-import org.agrona.collections.IntHashSet;
 import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
@@ -104,7 +102,8 @@ public final class HostExport implements VirtualHostStore.Export {
 
     private void checkLimit(long bytes) {
         if (bytes > home.memory.budget().budgetBytes()) {
-            throw new IllegalStateException("the export needs " + bytes + " bytes, which is more than limits.message-memory");
+            throw new IllegalStateException(
+                    "the export needs " + bytes + " bytes, which is more than limits.message-memory");
         }
     }
 
@@ -203,7 +202,8 @@ public final class HostExport implements VirtualHostStore.Export {
             payload.asLongBuffer().put(positions);
             emit(ExportFrame.LISTED, 0, payload);
         } else if (contents.cursor.pollComplete() instanceof IndexBlock block) {
-            readBlock(block, (queueId, found) -> emit(ExportFrame.BLOCK, block.position(), found.toRecord(queueId, block.firstSequence())));
+            readBlock(block, (queueId, found) -> emit(ExportFrame.BLOCK, block.position(),
+                    found.toRecord(queueId, block.firstSequence())));
             return false;
         } else if (contents.cursor.pollUnopened() instanceof IndexBlock block) {
             readBlock(block, (_, found) -> contents.cursor.open(block, found));
@@ -262,7 +262,8 @@ public final class HostExport implements VirtualHostStore.Export {
                 return false;
             }
             try {
-                handler.accept(BlockContents.queueId(records.getFirst()), BlockContents.ofRecord(block, records.getFirst()));
+                handler.accept(BlockContents.queueId(records.getFirst()),
+                        BlockContents.ofRecord(block, records.getFirst()));
                 return true;
             } catch (MalformedRecordException e) {
                 request.completeExceptionally(new IllegalStateException(e.getMessage(), e));

@@ -213,7 +213,8 @@ public final class HostImport implements VirtualHostStore.Import {
     private void charge(long positionBytes) {
         long bytes = entryBytes + positionBytes;
         if (bytes > context.memory.budget().budgetBytes() / 2) {
-            throw new IllegalStateException("the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
+            throw new IllegalStateException(
+                    "the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
         }
         context.memory.adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;

@@ -50,6 +50,7 @@ final class PositionCounts {
         Int2IntHashMap group = groups.pollFirstEntry().getValue();
         size -= group.size();
         long[] positions = group.keySet().stream().mapToLong(offset -> start + offset).sorted().toArray();
-        return new Group(positions, Arrays.stream(positions).mapToInt(each -> group.get((int) (each - start))).toArray());
+        return new Group(positions,
+                Arrays.stream(positions).mapToInt(each -> group.get((int) (each - start))).toArray());
     }
 }

@@ -9,10 +9,8 @@ import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.checkpoint.QueueSections;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
-import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import java.nio.ByteBuffer;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -83,7 +81,8 @@ final class Renumbering {
                         mark.user());
             case BridgeRecord.Transfers sent -> new BridgeRecord.Transfers(
                     id(sent.queueId()), sent.lastNumber(), sent.link(), sent.peerNode(), sent.changes().stream()
-                            .map(each -> new BridgeRecord.NumberedPosition(each.number(), positions.find(each.position())))
+                            .map(each -> new BridgeRecord.NumberedPosition(each.number(),
+                                    positions.find(each.position())))
                             .toList());
             case BridgeRecord.MarkForgotten _ -> throw unexpected(record);
         };

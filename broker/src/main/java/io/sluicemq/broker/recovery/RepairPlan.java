@@ -40,7 +40,10 @@ public final class RepairPlan {
 
     private long kept;
     private long lost;
-    private boolean rebuiltIndex;
+    /** The index blocks that have been rebuilt, by queue id. */
+    private final Map<Long, List<RebuiltBlock>> rebuilt = new HashMap<>();
+
+    private record RebuiltBlock(IndexBlock block, long restored, long missing) {}
 
     private RepairPlan(JournalSalvage salvage) {
         this.salvage = salvage;
@@ -102,12 +105,8 @@ public final class RepairPlan {
             new IndexSection(queue.id(), each.lost.level(), 0, block.position(),
                     new BlockContents(List.of(), List.of()))
                     .encodeWith(each.restored.stream().map(queue.messages()::rebuildEntry).toList(), chunks::add);
-            rebuiltIndex = true;
-            findings.add("REBUILT the index block at position 0x" + Long.toHexString(block.position()) + " of "
-                    + nameOf(queue) + " with "
-                    + CountFormat.format(each.restored.size(), "message")
-                    + "; acknowledged ones may be delivered again");
-            reportLost(queue, each.missing(), block.minPosition(), block.maxPosition());
+            rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>())
+                    .add(new RebuiltBlock(block, each.restored.size(), each.missing()));
             if (!each.inDoubt.isEmpty()) {
                 long[] target = {nextQueueId++};
                 declareNew(queue.host(), target[0], "transactions-", "their transaction may or may not have committed");
@@ -184,6 +183,19 @@ public final class RepairPlan {
         long count = lostPositions.getCount();
         long intact = queue.messages().size() - count;
         kept += intact;
+        if (rebuilt.get(queue.id()) instanceof List<RebuiltBlock> blocks) {
+            findings.add(
+                    "REBUILT " + CountFormat.format(blocks.size(), "index block") + " of " + nameOf(queue) + " with "
+                            + CountFormat.format(blocks.stream().mapToLong(RebuiltBlock::restored).sum(), "message")
+                            + "; acknowledged ones may be delivered again");
+            for (RebuiltBlock each : blocks) {
+                if (each.missing > 0) {
+                    count += each.missing;
+                    lostPositions.accept(each.block.minPosition());
+                    lostPositions.accept(each.block.maxPosition());
+                }
+            }
+        }
         reportLost(queue, count, lostPositions.getMin(), lostPositions.getMax());
         if (newQueues.containsKey(queue.id())) {
             findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + nameOf(queue) + ": "
@@ -215,7 +227,7 @@ public final class RepairPlan {
 
     /** Whether the corruption is confined to data that is no longer needed. */
     public boolean isLossless() {
-        return lost == 0 && !rebuiltIndex && !salvage.hasGapAfter(0);
+        return lost == 0 && rebuilt.isEmpty() && !salvage.hasGapAfter(0);
     }
 
     /** The totals, as one line. */

@@ -231,7 +231,8 @@ class IndexBlockTest {
         start(Map.of());
         client.declaresDurable("bulk", Map.of());
         IntFunction<Message> bulk = _ -> JournaledTestBroker.persistent("bulk", "x".repeat(2000));
-        fill(3 * COUNT / 2, i -> i % 3 == 0 ? plain(i) : i % 3 == 1 ? JournaledTestBroker.persistent("other", "x") : bulk.apply(i));
+        fill(3 * COUNT / 2,
+                i -> i % 3 == 0 ? plain(i) : i % 3 == 1 ? JournaledTestBroker.persistent("other", "x") : bulk.apply(i));
         flipByteOfRecord(broker.queue("q").persistence().storedIndexes().getFirst().references().getFirst().position());
         purgeAndCompact("bulk");
         long segments = fileSizes(".log").count();
@@ -310,7 +311,8 @@ class IndexBlockTest {
         };
 
         broker.pauseDisk();
-        client.does(() -> IntStream.range(COUNT, COUNT + 100).forEach(i -> client.client.producers().publish(plain(i), null, producer)));
+        client.does(() -> IntStream.range(COUNT, COUNT + 100)
+                .forEach(i -> client.client.producers().publish(plain(i), null, producer)));
         assertThat(throttled).containsExactly(true);
         broker.resumeDisk();
 
@@ -325,7 +327,8 @@ class IndexBlockTest {
             client.declaresDurable("q" + i, Map.of());
             client.binds("amq.fanout", "q" + i);
         }
-        numbers(0, 5).forEach(text -> client.does(() -> client.client.producers().publish(JournaledTestBroker.persistent("amq.fanout", "", text), null)));
+        numbers(0, 5).forEach(text -> client.does(
+                () -> client.client.producers().publish(JournaledTestBroker.persistent("amq.fanout", "", text), null)));
         use(broker.stopAndReopen());
 
         assertThat(drain("q7").texts()).isEqualTo(numbers(0, 5));
@@ -338,7 +341,8 @@ class IndexBlockTest {
         start(Map.of("x-max-priority", 1));
         use(broker.stopAndReopen(broker.setup.withMemory(16 << 20)));
         fill(60 * COUNT, i -> i % 2 == 0 ? plain(i) : JournaledTestBroker.persistent("other", "x".repeat(400)));
-        client.does(() -> client.client.producers().publish(TestBroker.message("", "q", "last", true, 1, Message.NO_TTL), null));
+        client.does(() -> client.client.producers()
+                .publish(TestBroker.message("", "q", "last", true, 1, Message.NO_TTL), null));
         assertThat(client.consumes("q", 1).texts()).containsExactly("last");
         use(broker.stopAndReopen());
         long segments = fileSizes(".log").count();

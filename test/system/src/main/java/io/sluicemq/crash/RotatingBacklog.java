@@ -46,10 +46,13 @@ public final class RotatingBacklog implements CrashLoadClient {
     public static boolean isCheckpointedInBlocks(Path journal) throws IOException {
         Optional<Path> latest;
         try (Stream<Path> files = Files.list(journal)) {
-            latest = files.filter(file -> file.getFileName().toString().matches("checkpoint-[0-9a-f]+")).max(Path::compareTo);
+            latest = files.filter(file -> file.getFileName().toString().matches("checkpoint-[0-9a-f]+"))
+                    .max(Path::compareTo);
         }
-        ByteBuffer in = ByteBuffer.wrap(latest.isEmpty() ? new byte[0] : Files.readAllBytes(latest.get())).order(ByteOrder.LITTLE_ENDIAN);
-        for (int at = CHECKPOINT_HEADER_BYTES; at < in.limit() && in.getInt(at) > 0; at += CHUNK_HEADER_BYTES + in.getInt(at)) {
+        ByteBuffer in = ByteBuffer.wrap(latest.isEmpty() ? new byte[0] : Files.readAllBytes(latest.get()))
+                .order(ByteOrder.LITTLE_ENDIAN);
+        for (int at = CHECKPOINT_HEADER_BYTES; at < in.limit() && in.getInt(at) > 0;
+                at += CHUNK_HEADER_BYTES + in.getInt(at)) {
             if (in.get(at + CHUNK_HEADER_BYTES) == INDEX_SECTION) {
                 return true;
             }

@@ -23,7 +23,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.Enumeration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -112,6 +114,21 @@ class StorageFaultTest {
                     .contains("LOST " + lost + " messages of queue 'orders'", (10_000 - lost) + " messages salvaged",
                             "Repaired.");
         }
+    }
+
+    @Test
+    void shouldRebuildCorruptIndexBlocksWithoutLosingAMessage() throws Exception {
+        DirectoryImage image = fill(10_000, 100, true);
+        var blocks = image.records().stream().filter(each -> each.type() == DirectoryImage.INDEX_BLOCK).toList();
+        var directory = Collections.max(blocks, Comparator.comparingInt(each -> each.end() - each.offset()));
+        for (var block : new HashSet<>(List.of(blocks.getFirst(), directory, blocks.getLast()))) {
+            image = image.with(block.file(), InjectedFault.flip(image.files().get(block.file()), block.end() - 1, 0));
+        }
+        image.writeTo(data);
+
+        assertThat(StorageToolResult.verify(data).exitCode()).isEqualTo(1);
+        assertThat(StorageToolResult.repair(data, false).output()).contains("REBUILT", " 0 known to be lost");
+        assertThat(drain(data, "orders")).isEqualTo(allExcept(10_000, -1));
     }
 
     @Test

@@ -56,7 +56,8 @@ public record IndexSection(long queueId, int level, long nextSequence, long repl
     public void encodeWith(List<IndexEntry> entries, Consumer<ByteBuffer> out) {
         for (int from = 0; from == 0 || from < entries.size(); from += MAX_ITEMS) {
             List<IndexEntry> part = entries.subList(from, Math.min(entries.size(), from + MAX_ITEMS));
-            out.accept(new IndexSection(queueId, level, nextSequence, replacedBlock, new BlockContents(List.of(), part)).encode());
+            out.accept(new IndexSection(queueId, level, nextSequence, replacedBlock, new BlockContents(List.of(), part))
+                    .encode());
         }
     }
 }

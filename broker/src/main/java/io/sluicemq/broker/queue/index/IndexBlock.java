@@ -84,7 +84,8 @@ public record IndexBlock(
 
     /** Returns the reference to a copy of this block in another journal, whose positions {@code copy} has. */
     public IndexBlock copiedTo(IndexBlock copy) {
-        return new IndexBlock(copy.position, copy.payloadBytes, isDirectory, firstSequence, lastSequence, earliestMillis,
+        return new IndexBlock(copy.position, copy.payloadBytes, isDirectory, firstSequence, lastSequence,
+                earliestMillis,
                 latestMillis, copy.minPosition, copy.maxPosition, totals, durable);
     }
 }
