@@ -19,6 +19,7 @@ public record DuplicateId(long scope, long high, long low) {
     /** The message header in which applications set the ID, as in ActiveMQ Artemis. */
     public static final String HEADER = "_AMQ_DUPL_ID";
 
+    private static final long GROUP_MASK = (1 << 22) - 1;
     private static final long FNV_OFFSET = 0xcbf29ce484222325L;
     private static final long FNV_PRIME = 0x100000001b3L;
 
@@ -72,15 +73,15 @@ public record DuplicateId(long scope, long high, long low) {
     }
 
     /**
-     * Returns this ID in an eviction group from 0 to 255, which replaces 8 bits of it. Caches ignore the group when
+     * Returns this ID in an eviction group, which replaces 22 bits of it. Caches ignore the group when
      * they compare IDs, so the IDs in older journals remain valid.
      */
     public DuplicateId inGroup(int group) {
-        return new DuplicateId(scope, (high & ~0xffL) | (group & 0xff), low);
+        return new DuplicateId(scope, (high & ~GROUP_MASK) | (group & GROUP_MASK), low);
     }
 
     public int group() {
-        return (int) high & 0xff;
+        return (int) (high & GROUP_MASK);
     }
 
     /** Returns false for a sequence in an old journal, which lacks the sign bit that {@link #within} sets. */

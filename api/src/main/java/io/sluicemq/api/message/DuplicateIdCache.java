@@ -5,13 +5,11 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.resource.Share;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -20,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * The most recent IDs of each scope of one virtual host. A writer {@linkplain #claim claims} an ID, {@linkplain #add
  * adds} it if the write succeeds, and {@linkplain #release releases} it. Thread-safe; no callback runs under the lock.
  *
- * <p>The scopes of one {@link DuplicateId#group} whose sizes have the same power of two form a class. A full cache evicts
- * the oldest ID of the least recently used scope in the largest class. Neither one busy scope nor many small ones can
- * therefore displace the others.
+ * <p>The scopes form a tree of classes: by user, by target queue, by the power of two of their size, and by the prefix of
+ * their topic. A full cache follows the largest class at each level, and evicts the oldest ID of its least recently used
+ * scope. Neither one busy scope nor many small ones can therefore displace the others.
  */
 public final class DuplicateIdCache {
 
@@ -31,6 +29,8 @@ public final class DuplicateIdCache {
     private static final int MAP_BYTES = 80;
     private static final int ID_BYTES = 96;
 
+    private static final int CLASS_BYTES = 40;
+    private static final int CLASS_LEVELS = 4;
     private static final int MIN_TABLE_SIZE = 16;
 
     /** Topics often have a single ID, so a scope stores its oldest ID in its own fields. */
@@ -86,31 +86,61 @@ public final class DuplicateIdCache {
             return SCOPE_BYTES + (later == null ? 0 : MAP_BYTES + (long) ID_BYTES * later.size());
         }
 
-        int classKey() {
-            return group() * Integer.SIZE + Integer.numberOfLeadingZeros(size());
+        /** See {@link DuplicateIdCache#groupOf}. */
+        int classKey(int level) {
+            return switch (level) {
+                case 0 -> (group() >> 8) & 0xff;
+                case 1 -> group() & 0xff;
+                case 2 -> Integer.numberOfLeadingZeros(size());
+                default -> group() >> 16;
+            };
         }
     }
 
+    /** A class has at most 256 children and usually very few, so they form a list. */
     private static final class ScopeClass {
-
         final int key;
 
-        /** Closes the ring of scopes: its newer neighbour is the least recently used one. */
-        final Scope end = new Scope(0);
+        /** The size of its scopes. */
         long bytes;
+        @Nullable
+        ScopeClass firstChild;
+        @Nullable
+        ScopeClass sibling;
+
+        /** The least recently used of a ring of scopes; null above the last level. */
+        @Nullable
+        Scope oldest;
 
         ScopeClass(int key) {
             this.key = key;
+        }
+
+        Scope nextToEvict() {
+            ScopeClass largest = firstChild;
+            if (largest == null) {
+                return requireNonNull(oldest);
+            }
+            for (ScopeClass each = largest.sibling; each != null; each = each.sibling) {
+                largest = each.bytes >= largest.bytes ? each : largest; // a tie evicts the less recently used
+            }
+            return largest.nextToEvict();
+        }
+
+        void forEachScope(Consumer<Scope> action) {
+            for (ScopeClass each = firstChild; each != null; each = each.sibling) {
+                each.forEachScope(action);
+            }
+            for (Scope scope = oldest; scope != null; scope = scope.newer == oldest ? null : scope.newer) {
+                action.accept(scope);
+            }
         }
     }
 
     private final int window;
     private final Share memory;
     private final Map<DuplicateId, CompletableFuture<Boolean>> claims = new HashMap<>();
-    private final Map<Integer, ScopeClass> classes = new HashMap<>();
-    private final TreeSet<ScopeClass> bySize =
-            new TreeSet<>(Comparator.<ScopeClass>comparingLong(each -> each.bytes).thenComparingInt(each -> each.key));
-
+    private final ScopeClass root = new ScopeClass(0);
     private @Nullable Scope[] table = new @Nullable Scope[MIN_TABLE_SIZE];
     private int scopes;
     private long bytes;
@@ -120,6 +150,24 @@ public final class DuplicateIdCache {
     public DuplicateIdCache(int window, Share memory) {
         this.window = window;
         this.memory = memory;
+    }
+
+    /**
+     * Returns the {@link DuplicateId#group} of a publish.
+     *
+     * @param topic the routing key, or null for a message to the default exchange
+     */
+    public static int groupOf(String user, String targetQueue, @Nullable String topic) {
+        int prefix = 0;
+        for (int i = 0; topic != null && i < topic.length() && Character.isLetter(topic.charAt(i)); i++) {
+            prefix = 31 * prefix + topic.charAt(i);
+        }
+        return (reduce(prefix, 6) << 16) | (reduce(user.hashCode(), 8) << 8) | (topic == null ? 0 : 0x80)
+                | reduce(targetQueue.hashCode(), 7);
+    }
+
+    private static int reduce(int hash, int bits) {
+        return (hash * 0x9E3779B9) >>> (Integer.SIZE - bits);
     }
 
     /** Returns null if the caller now owns the ID; otherwise whether the earlier write succeeds. */
@@ -166,19 +214,16 @@ public final class DuplicateIdCache {
             insert(created);
             link(created, true);
         }
-        if (bytes > before) {
-            if (!memory.fits(bytes - before)) {
-                evictDownTo(Math.max(0, memory.limit()),
-                        id.isSequence() ? Bound.PRODUCER_SEQUENCES : Bound.DUPLICATE_IDS);
-            }
-            memory.acquire(bytes - before);
+        if (bytes > before && !memory.fits(bytes - before)) {
+            evictDownTo(Math.max(0, memory.limit()), id.isSequence() ? Bound.PRODUCER_SEQUENCES : Bound.DUPLICATE_IDS);
         }
+        memory.acquire(bytes - before);
     }
 
     private void evictDownTo(long maxBytes, Bound bound) {
         int evicted = 0;
         for (; bytes > maxBytes; evicted++) {
-            Scope scope = bySize.last().end.newer;
+            Scope scope = root.nextToEvict();
             unlink(scope);
             if (scope.later == null) {
                 remove(scope);
@@ -202,30 +247,55 @@ public final class DuplicateIdCache {
     // ---- classes
 
     private void link(Scope scope, boolean asNewest) {
-        Scope end = resizeClass(scope, scope.bytes()).end;
-        scope.older = asNewest ? end.older : end;
-        scope.newer = scope.older.newer;
+        ScopeClass leaf = resizeClasses(scope, scope.bytes());
+        scope.older = leaf.oldest == null ? scope : leaf.oldest.older;
+        scope.newer = leaf.oldest == null ? scope : leaf.oldest;
         scope.older.newer = scope;
         scope.newer.older = scope;
+        leaf.oldest = asNewest ? scope.newer : scope;
     }
 
     private void unlink(Scope scope) {
         scope.older.newer = scope.newer;
         scope.newer.older = scope.older;
-        resizeClass(scope, -scope.bytes());
+        ScopeClass leaf = resizeClasses(scope, -scope.bytes());
+        leaf.oldest = leaf.oldest == scope ? scope.newer : leaf.oldest;
     }
 
-    private ScopeClass resizeClass(Scope member, long deltaBytes) {
-        ScopeClass resized = classes.computeIfAbsent(member.classKey(), ScopeClass::new);
-        bySize.remove(resized);
-        resized.bytes += deltaBytes;
+    /** Returns the scope's class at the last level. */
+    private ScopeClass resizeClasses(Scope member, long deltaBytes) {
         bytes += deltaBytes;
-        if (resized.bytes == 0) {
-            classes.remove(resized.key);
-        } else {
-            bySize.add(resized);
+        ScopeClass at = root;
+        for (int level = 0; level < CLASS_LEVELS; level++) {
+            at = resizeChild(at, member.classKey(level), deltaBytes);
         }
-        return resized;
+        return at;
+    }
+
+    /** Moves the child to the front, where a busy one is found at once, or removes it if it becomes empty. */
+    private ScopeClass resizeChild(ScopeClass parent, int key, long deltaBytes) {
+        ScopeClass previous = null;
+        ScopeClass child = parent.firstChild;
+        while (child != null && child.key != key) {
+            previous = child;
+            child = child.sibling;
+        }
+        if (child == null) {
+            child = new ScopeClass(key);
+            bytes += CLASS_BYTES;
+        } else if (previous == null) {
+            parent.firstChild = child.sibling;
+        } else {
+            previous.sibling = child.sibling;
+        }
+        child.bytes += deltaBytes;
+        if (child.bytes == 0) {
+            bytes -= CLASS_BYTES;
+        } else {
+            child.sibling = parent.firstChild;
+            parent.firstChild = child;
+        }
+        return child;
     }
 
     // ---- the hash table, whose entries are the scopes themselves
@@ -245,7 +315,7 @@ public final class DuplicateIdCache {
     private void insert(Scope scope) {
         if (++scopes > table.length) {
             table = new @Nullable Scope[2 * table.length];
-            forEachScope(this::addToSlot);
+            root.forEachScope(this::addToSlot);
         }
         addToSlot(scope);
     }
@@ -268,21 +338,12 @@ public final class DuplicateIdCache {
         previous.collision = scope.collision;
     }
 
-    private void forEachScope(Consumer<Scope> action) {
-        for (ScopeClass each : bySize) {
-            for (Scope scope = each.end.newer; scope != each.end; scope = scope.newer) {
-                action.accept(scope);
-            }
-        }
-    }
-
     /** Removes all IDs, and returns whether there were any. */
     public synchronized boolean clear() {
         boolean any = scopes > 0;
         memory.release(bytes);
         table = new @Nullable Scope[MIN_TABLE_SIZE];
-        classes.clear();
-        bySize.clear();
+        root.firstChild = null;
         scopes = 0;
         bytes = 0;
         return any;
@@ -291,7 +352,7 @@ public final class DuplicateIdCache {
     /** Returns the durable IDs, in the order in which to add them to another cache. */
     public synchronized List<DuplicateId> durableIds() {
         List<DuplicateId> result = new ArrayList<>();
-        forEachScope(scope -> {
+        root.forEachScope(scope -> {
             if ((scope.high & Scope.DURABLE) != 0) {
                 result.add(scope.oldest(virtualHostHash));
             }

@@ -88,6 +88,11 @@ public enum Resource {
         return effect;
     }
 
+    /** Returns whether a holder at its limit replaces its old entries. It stays full, and is not reported as limited. */
+    boolean evicts() {
+        return this == DUPLICATE_IDS || this == PRODUCER_SEQUENCES;
+    }
+
     /** Returns the name in metrics and the HTTP API, such as {@code topology-memory}. */
     public String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');

@@ -229,6 +229,7 @@ public final class ResourceLedger {
             entry.denied = null;
         }
         long headroom = headroom(entry.holder);
-        return new HolderUsage(entry.holder, entry.used, entry.used + headroom, headroom <= 0 || entry.denied != null);
+        return new HolderUsage(entry.holder, entry.used, entry.used + headroom,
+                !resource.evicts() && (headroom <= 0 || entry.denied != null));
     }
 }

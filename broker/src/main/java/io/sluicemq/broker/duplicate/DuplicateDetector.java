@@ -55,8 +55,8 @@ public final class DuplicateDetector {
             lastAddressHash = DuplicateId.of(address).high();
         }
         // The many topics of one wildcard subscription share a group, so they cannot evict the IDs of other queues.
-        int hash = (31 * user.hashCode() + route.targets()[route.size() - 1].queue().name().hashCode()) * 0x9E3779B9;
-        int group = (message.exchange().isEmpty() ? 0 : 0x80) | (hash >>> 25);
+        int group = DuplicateIdCache.groupOf(user, route.targets()[route.size() - 1].queue().name(),
+                message.exchange().isEmpty() ? null : message.routingKey());
         message.duplicateId(
                 requireNonNull(message.duplicateId()).within(virtualHostHash, lastAddressHash).inGroup(group));
     }

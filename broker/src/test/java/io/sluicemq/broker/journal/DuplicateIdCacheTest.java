@@ -33,7 +33,8 @@ class DuplicateIdCacheTest {
         Stream.of(id(1, 0), id(0, 2), id(0, 1), id(0, 2), id(0, 3)).forEach(id -> cache.add(id, true));
         cache.add(id(2, 0), false);
 
-        assertThat(cache.durableIds()).containsExactly(id(1, 0), id(0, 2), id(0, 3));
+        assertThat(cache.durableIds()).containsOnly(id(1, 0), id(0, 2), id(0, 3))
+                .containsSequence(id(0, 2), id(0, 3)).hasSize(3);
         assertThat(cache.claim(id(0, 1))).isNull();
         assertThat(List.of(id(0, 2), id(0, 3), id(2, 0)))
                 .allSatisfy(id -> assertThat(cache.claim(id.inGroup(7))).isCompletedWithValue(true));
@@ -67,5 +68,25 @@ class DuplicateIdCacheTest {
         IntStream.rangeClosed(1, 80_000).forEach(scope -> cache.add(id(scope, 0).inGroup(groupOfTopics), true));
 
         assertThat(cache.claim(id(0, 0))).isCompletedWithValue(true);
+    }
+
+    /** The ID to keep is that of the user {@code app}, the queue {@code all} and the topic {@code orders}. */
+    @ParameterizedTest
+    @CsvSource({"app, all, device.#", "app, all, t#", "app, queue#, device.#", "app, other, orders.#",
+        "other, queue#, orders.#"})
+    void shouldKeepAnIdThatDiffersFromAFloodInUserQueueOrPrefix(String user, String queue, String topic) {
+        Share memory = share(128 << 10);
+        DuplicateIdCache cache = new DuplicateIdCache(20_000, memory);
+        cache.add(id(0, 0).inGroup(DuplicateIdCache.groupOf("app", "all", "orders")), true);
+
+        IntStream.rangeClosed(1, 10_000).forEach(n -> cache.add(id(n, 0).inGroup(
+                DuplicateIdCache.groupOf(user, queue.replace("#", "" + n), topic.replace("#", "" + n))), true));
+
+        assertThat(cache.durableIds()).hasSizeBetween(1500, 2500);
+        assertThat(cache.claim(id(0, 0))).isCompletedWithValue(true);
+        assertThat(cache.claim(id(10_000, 0))).isCompletedWithValue(true);
+        assertThat(memory.ledger().usage().holders()).isNotEmpty().noneMatch(holder -> holder.limited());
+        cache.clear();
+        assertThat(memory.used()).isZero();
     }
 }

@@ -37,7 +37,11 @@ class DuplicateIdExhaustionTest {
             assertStoredOnce(broker, BYSTANDER);
             for (Resource cache : new Resource[] {Resource.DUPLICATE_IDS, Resource.PRODUCER_SEQUENCES}) {
                 fill(broker, cache, by == ONE_LARGE_HOLDER ? 1 : 50);
-                broker.assertIsolated(cache, "virtual host '/'");
+                ExhaustedBroker.eventually().untilAsserted(() -> assertThat(broker.process().httpGet("/metrics"))
+                        .containsPattern("sluicemq_bound_evictions_total.bound=." + cache.label() + ".. [1-9]"));
+                broker.assertServed(BYSTANDER, "/");
+                broker.assertServed(BYSTANDER, "other");
+                broker.assertRecovered(cache);
             }
             assertStoredOnce(broker, BYSTANDER);
             assertStoredOnce(broker, GREEDY);
@@ -51,8 +55,7 @@ class DuplicateIdExhaustionTest {
         try (jakarta.jms.Connection connection = factory.createConnection(GREEDY, GREEDY)) {
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
             MessageProducer producer = session.createProducer(null);
-            for (int i = 0; i < 1_800 || broker.limitedHolders(cache).isEmpty(); i++) {
-                assertThat(i).isLessThan(2_000);
+            for (int i = 0; i < 1_800; i++) {
                 Message message = session.createMessage();
                 if (cache == Resource.DUPLICATE_IDS) {
                     message.setStringProperty(DuplicateId.HEADER, "id" + i);
