@@ -28,13 +28,16 @@ public record SearchKey(String identifier, long[] hashes) {
             String identifier = any.iterator().next().identifier();
             if (any.size() <= MAX_VALUES && any.stream().allMatch(each -> each.identifier().equals(identifier))) {
                 keys.add(new SearchKey(identifier, any.stream().mapToLong(SearchKey::hash).toArray()));
-                if (identifier.equals(PropertyEquality.CORRELATION_ID)
-                        || identifier.equals(PropertyEquality.MESSAGE_ID)) {
+                if (isId(identifier)) {
                     return List.of(keys.getLast());
                 }
             }
         }
         return keys.stream().limit(MAX_KEYS).toList();
+    }
+
+    public static boolean isId(String identifier) {
+        return identifier.equals(PropertyEquality.CORRELATION_ID) || identifier.equals(PropertyEquality.MESSAGE_ID);
     }
 
     /** Returns a hash of the equality's key, in which all bits are equally distributed. */

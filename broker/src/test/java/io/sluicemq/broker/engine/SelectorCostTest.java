@@ -115,4 +115,28 @@ class SelectorCostTest {
 
         assertThat(fixture.evaluations).isLessThan(2 * 6000);
     }
+
+    @Test
+    void shouldIndexAnIdAfterSearchesForManyOtherProperties() {
+        fixture.client.declaresDurable("q", Map.of());
+        fixture.publish("q", 0, 500, i -> "JMSCorrelationID='ID:" + i + "'");
+        fixture.restart();
+        IntStream.range(0, 8).forEach(i -> fixture.cancel(fixture.consume("p" + i + " = 1", 0)));
+        fixture.cancel(fixture.consume("JMSCorrelationID = 'none'", 0));
+        fixture.resetCounts();
+
+        assertThat(fixture.consume("JMSCorrelationID = 'ID:400'", 0).texts()).containsExactly("400");
+        assertThat(fixture.evaluations).isLessThan(50);
+    }
+
+    @Test
+    void shouldContinueALookupThatExceedsOneSlice() {
+        fixture.client.declaresDurable("q", Map.of());
+        fixture.publish("q", 0, 18_000, i -> "JMSCorrelationID='ID:" + i + "'");
+        List<String> wanted = IntStream.range(17_900, 17_964).mapToObj(Integer::toString).toList();
+
+        assertThat(fixture.consume("JMSCorrelationID IN ('ID:" + String.join("', 'ID:", wanted) + "')", 0).texts())
+                .isEqualTo(wanted);
+        assertThat(fixture.evaluations).isLessThan(500);
+    }
 }

@@ -21,6 +21,9 @@ final class PropertyIndex {
     /** An index that no search has used stops growing after this many consecutive messages without the property. */
     private static final int MAX_ABSENT = 1024;
 
+    /** The probes of blocks in one lookup. The caller then reads a few messages, which lets other work run. */
+    private static final int MAX_PROBES = 1024;
+
     final String identifier;
     final int level;
 
@@ -144,13 +147,15 @@ final class PropertyIndex {
     /** Returns a sequence number such that no ready message from {@code start} up to it has one of the hashes. */
     long nextCandidate(long start, long[] hashes) {
         long at = start;
+        int probes = 0;
         for (FingerprintBlock block : blocks.tailMap(Objects.requireNonNullElse(blocks.floorKey(start), start))
                 .values()) {
             if (at < block.from && ready.firstFrom(level, at) < block.from) {
                 return at;
             } else if (at < block.to) {
                 at = block.nextCandidate(Math.max(at, block.from), hashes);
-                if (at < block.to) {
+                probes += hashes.length;
+                if (at < block.to || probes >= MAX_PROBES) {
                     return at;
                 }
             }

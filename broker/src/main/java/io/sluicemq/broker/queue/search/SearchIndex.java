@@ -52,7 +52,7 @@ public final class SearchIndex {
             }
             inLevel += index.level == level ? 1 : 0;
         }
-        if (ready.size() < MIN_BACKLOG || inLevel >= MAX_PROPERTIES
+        if (ready.size() < MIN_BACKLOG || (inLevel >= MAX_PROPERTIES && !SearchKey.isId(identifier))
                 || (ready.resident(level) == 0 && !ready.hasPaged(level))) {
             return null;
         }
