@@ -121,6 +121,39 @@ class MatchingWorkTest {
         assertThat(queues).allSatisfy(name -> assertThat(client.consumes(name, 0).texts()).containsExactly("m2", "m4"));
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldConfirmAndRecoverAMessageWhoseQueueIsDeletedBetweenSlices(boolean transacted) {
+        subscribeExpensively();
+        for (String name : List.of("kept", "deleted")) {
+            client.declaresDurable(name, Map.of());
+            client.binds("amq.fanout", name);
+        }
+        TestClient other = broker.connect(0);
+        Message message = TestBroker.persistent("amq.fanout", "", "m2");
+        int[] evaluatedAtDeletion = {-1};
+
+        client.<Void>asks(reply -> {
+            if (transacted) {
+                var transaction = client.client.beginTransaction();
+                transaction.publish(message);
+                transaction.commit(reply);
+            } else {
+                client.publish(message, reply);
+            }
+            other.client.topology().deleteQueue("deleted", false, false,
+                    Callback.of(_ -> evaluatedAtDeletion[0] = even.looks, _ -> {}));
+        }).result();
+
+        assertThat(evaluatedAtDeletion[0]).isBetween(0, 29);
+        assertThat(client.depth("q29")).isOne();
+        client.declaresDurable("deleted", Map.of());
+        broker = broker.crashAndReopen();
+        client = broker.connect(0);
+        assertThat(client.depth("kept")).isOne();
+        assertThat(client.depth("deleted")).isZero();
+    }
+
     @Test
     void shouldNotLetACheapMessageOvertakeOneThatIsBeingRouted() {
         client.binds("amq.fanout", client.declares("plain", Map.of()));
