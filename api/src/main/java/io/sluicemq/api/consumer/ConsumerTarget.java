@@ -58,6 +58,16 @@ public interface ConsumerTarget {
         onAckTimeout(reason);
     }
 
+    /** Returns whether the client may acknowledge in a transaction, and so need further messages before it can commit. */
+    default boolean isTransacted() {
+        return false;
+    }
+
+    /** Returns whether the application waits for one more message, if the queue cannot tell that from its credit. */
+    default boolean isPulling() {
+        return false;
+    }
+
     /** Returns the bytes written to the socket, or another value that grows while a large message is sent. */
     long sentBytes();
 

@@ -55,4 +55,9 @@ public interface ConnectionIdentity {
     default String description() {
         return toString();
     }
+
+    /** Returns whether flow control delays a publish or a commit of the connection. Call on the connection's loop. */
+    default boolean isProducerBlocked() {
+        return false;
+    }
 }

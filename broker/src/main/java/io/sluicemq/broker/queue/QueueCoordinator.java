@@ -205,6 +205,7 @@ final class QueueCoordinator extends QueueState {
     @Override
     public void onUncommitted(QueueConsumer consumer, int deliveries) {
         consumer.uncommitted = deliveries;
+        consumer.stalledSeconds = 0;
         dispatcher.checkUnacknowledgedLimit();
     }
 

@@ -181,6 +181,11 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     @Override
+    public boolean isProducerBlocked() {
+        return producers.isBlocked() || producers.awaitsConsumers();
+    }
+
+    @Override
     public Transaction beginTransaction() {
         return beginTransaction(this::requestClose);
     }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.consumer.ConsumerHandle.PauseReason;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -48,6 +49,44 @@ class UnacknowledgedLimitTest {
             assertThat(consumer.deliveries).hasSize(COUNT);
         }
 
+        assertThat(reasons).hasSize(errors).allMatch(reason -> reason.contains("limits.message-memory"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"renews its credit, 4, 1", "renews its credit, 1, 0", "is transacted, 32, 1", "is transacted, 29, 0",
+        "is transacted and settles, 100, 0", "is transacted and paused, 100, 0", "prefetches, 100, 0"})
+    void shouldTimeOutOnlyAConsumerThatCannotContinue(String behavior, int seconds, int errors) {
+        TestBroker broker = new TestBroker(2);
+        broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(32 << 10);
+        TestClient client = broker.connect(0);
+        client.declares("q", Map.of());
+        IntStream.range(0, 300).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));
+        List<String> reasons = new ArrayList<>();
+        TestConsumer consumer = client.subscribes(ConsumerFilterTest.spec("q", null, false), new TestConsumer(client) {
+            @Override
+            public boolean isTransacted() {
+                return behavior.contains("transacted");
+            }
+
+            @Override
+            public void onUnacknowledgedLimit(String reason) {
+                reasons.add(reason);
+            }
+        });
+        int window = behavior.startsWith("renews") ? 10 : COUNT;
+        consumer.onDelivery = (to, _) -> to.port.limit(to.deliveries.size() + window);
+        client.does(() -> consumer.port.limit(window));
+        client.does(() -> consumer.port.pause(behavior.endsWith("paused") ? PauseReason.REQUESTED : PauseReason.NONE));
+
+        for (int second = 0; second < seconds; second++) {
+            broker.loops.advance(1_000_000_000);
+            broker.settle();
+            if (behavior.endsWith("settles") && second % 20 == 0) {
+                client.settles(consumer.deliveries.get(second / 20), Outcome.ACCEPTED);
+            }
+        }
+
+        assertThat(consumer.deliveries).hasSizeBetween(50, 250);
         assertThat(reasons).hasSize(errors).allMatch(reason -> reason.contains("limits.message-memory"));
     }
 }

@@ -4,12 +4,14 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.IdentityHashMap;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,14 +21,21 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class ConsumerMemoryTracker {
 
-    /** A consumer with fewer messages is not the cause of the shortage, and waits for the others to release memory. */
+    /** A consumer with fewer messages may not be the cause of the shortage, so others get time to release memory. */
     private static final int MIN_STALLED_MESSAGES = 1024;
+    private static final int SHORTAGE_TIMEOUT_SECONDS = 2;
+
+    /** A transaction that acknowledges only at its end looks like a consumer that processes prefetched messages. */
+    private static final int TRANSACTION_TIMEOUT_SECONDS = 30;
 
     private final QueueState queue;
     private final Runnable dispatch;
 
     /** False if no consumer has an exhausted allowance. */
     private boolean mayBeExhausted;
+
+    /** Null until a consumer waits for its allowance. */
+    private @Nullable OneShotTimer stallTimer;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
     private @Nullable Map<ConnectionIdentity, UnackedAllowance> allowances;
 
@@ -105,18 +114,54 @@ final class ConsumerMemoryTracker {
         for (QueueConsumer consumer : queue.consumers.all()) {
             if (consumer.allowance != null && consumer.allowance.isExhausted()) {
                 mayBeExhausted = true;
-                if (!consumer.limitReported && consumer.isLocal() && consumer.unsettled() >= MIN_STALLED_MESSAGES
+                if (isStalled(consumer) && consumer.unsettled() >= MIN_STALLED_MESSAGES
                         && consumer.accumulatesUnsettled()) {
                     fail(consumer);
                 }
             }
         }
+        if (mayBeExhausted) {
+            stallTimer = stallTimer == null ? new OneShotTimer(queue.loop()) : stallTimer;
+            stallTimer.start(TimeUnit.SECONDS.toNanos(1), this::countStalledSecond);
+        }
+    }
+
+    private boolean isStalled(QueueConsumer consumer) {
+        return !consumer.limitReported && consumer.isLocal() && consumer.awaitsAllowance() && queue.ready.size() > 0;
+    }
+
+    /** Counts the timer's runs instead of reading the clock, so that a pause of the broker fails no consumer. */
+    private void countStalledSecond() {
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            consumer.stalledSeconds = isStalled(consumer) && consumer.isWindowOpen() ? consumer.stalledSeconds + 1 : 0;
+            if (consumer.stalledSeconds > SHORTAGE_TIMEOUT_SECONDS) {
+                queue.loop().execute(() -> failUnlessPrefetching(consumer));
+            }
+        }
+        failStalledConsumers();
+    }
+
+    /** Only the client's loop knows whether there is a transaction, and whether the broker delays its commit. */
+    private void failUnlessPrefetching(QueueConsumer consumer) {
+        boolean accumulates = consumer.accumulatesUnsettled();
+        boolean timedOut = consumer.stalledSeconds > TRANSACTION_TIMEOUT_SECONDS;
+        consumer.send(queue.loop(), () -> {
+            if (consumer.client().isProducerBlocked()) {
+                consumer.clientLoop().send(queue.loop(), () -> consumer.stalledSeconds = 0);
+            } else if (accumulates || consumer.sink().isPulling() || (timedOut && consumer.sink().isTransacted())) {
+                consumer.clientLoop().send(queue.loop(), () -> {
+                    if (consumer.stalledSeconds > SHORTAGE_TIMEOUT_SECONDS && isStalled(consumer)) {
+                        fail(consumer);
+                    }
+                });
+            }
+        });
     }
 
     private void fail(QueueConsumer consumer) {
         consumer.limitReported = true;
         String reason = "the memory for unacknowledged messages is exhausted after " + consumer.unsettled()
-                + " messages; commit or acknowledge more often, or raise limits.message-memory";
+                + " messages; commit or acknowledge more often, lower the prefetch, or raise limits.message-memory";
         queue.services.limitAudit()
                 .accept("delivery from " + queue + " to " + consumer.client() + ", because " + reason);
         // Use a separate task: a protocol on this loop requeues the deliveries at once.

@@ -62,6 +62,9 @@ public final class QueueConsumer {
 
     /** Whether it was told that it has reached the limit of its {@link #allowance}. */
     public boolean limitReported;
+
+    /** How long it has waited for its {@link #allowance} without receiving or acknowledging a message. */
+    public int stalledSeconds;
     private long windowBytes = WINDOW_BYTES;
     /** Null unless the journal is replicated. */
     private @Nullable HeldDeliveries held;
@@ -317,7 +320,13 @@ public final class QueueConsumer {
      */
     public boolean accumulatesUnsettled() {
         boolean renewsCredit = largestGrant > 0 && (delivered - deliveredAtSettlement) / 2 > largestGrant;
-        return credit > 0 && delivered < limit && (renewsCredit || uncommitted >= unsettled - unsettled / 8);
+        return renewsCredit || uncommitted >= unsettled - unsettled / 8;
+    }
+
+    /** Returns whether the client has credit for a message that its {@link #allowance} withholds. */
+    public boolean awaitsAllowance() {
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit
+                && allowance != null && allowance.isExhausted() && unsettled > 0;
     }
 
     /** A client that asks for a single message does not prefetch it. */
@@ -362,6 +371,7 @@ public final class QueueConsumer {
     public void onDelivered(int bytes) {
         windowBytes -= bytes;
         delivered++;
+        stalledSeconds = 0;
         if (spec.sharedCredit()) {
             granted--;
         }
@@ -381,6 +391,7 @@ public final class QueueConsumer {
 
     public void onSettled(int bytes) {
         unsettled--;
+        stalledSeconds = 0;
         deliveredAtSettlement = delivered;
         unsettledBytes -= bytes;
         settledMessages++;

@@ -4,7 +4,9 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedSet;
 
 /**
  * Tells queues approximately how many deliveries of each consumer a large transaction has acknowledged. A queue cannot
@@ -13,38 +15,42 @@ import java.util.Map;
 @LoopOwned
 public final class UncommittedDeliveries {
 
-    /** The number of deliveries for each report, and of those that a transaction does not count at first. */
-    private static final int STEP = 64;
+    /** The first deliveries of a transaction are not counted, so that small transactions cost nothing. */
+    private static final int UNCOUNTED = 64;
 
     private record Source(QueueEntryOwner queue, QueueConsumer consumer) {}
 
     private final Loop loop;
     private final Map<Source, Integer> counts = new LinkedHashMap<>(0);
 
+    private final SequencedSet<Source> unreported = new LinkedHashSet<>(0);
     private int total;
-    private boolean reportDue;
 
     public UncommittedDeliveries(Loop loop) {
         this.loop = loop;
     }
 
     public void add(Delivery delivery) {
-        if (++total > STEP && delivery.origin() instanceof QueueEntry entry
+        if (++total > UNCOUNTED && delivery.origin() instanceof QueueEntry entry
                 && entry.consumer instanceof QueueConsumer consumer && !consumer.hasEnded()) {
             Source source = new Source(entry.queue, consumer);
-            int count = counts.merge(source, 1, Integer::sum);
-            if (count % STEP == 0 && !reportDue) {
+            counts.merge(source, 1, Integer::sum);
+            if (unreported.add(source) && unreported.size() == 1) {
                 // Use a later task, because some protocols acknowledge directly before they commit.
-                reportDue = true;
-                loop.execute(() -> {
-                    reportDue = false;
-                    new LinkedHashMap<>(counts).forEach(this::report);
-                });
+                loop.execute(this::reportChanges);
             }
         }
     }
 
+    private void reportChanges() {
+        while (!unreported.isEmpty()) {
+            Source source = unreported.removeFirst();
+            report(source, counts.getOrDefault(source, 0));
+        }
+    }
+
     public void clear() {
+        unreported.clear();
         counts.keySet().forEach(source -> report(source, 0));
         counts.clear();
         total = 0;

@@ -180,6 +180,11 @@ final class Amqp010Subscription extends CreditedConsumer {
     }
 
     @Override
+    public boolean isTransacted() {
+        return outgoing.transaction() != null || session.dtx().current() != null;
+    }
+
+    @Override
     public void onUnacknowledgedLimit(String reason) {
         endSession(ExecutionError.RESOURCE_LIMIT_EXCEEDED, reason);
     }

@@ -269,6 +269,15 @@ final class ChannelConsumeHandler {
         precondition(0, "delivery acknowledgement on channel " + channel.number() + " timed out. " + reason);
     }
 
+    /** Qpid JMS raises a prefetch that it has used up by one for each {@code receive}. */
+    boolean isPulling() {
+        return connection.peer().qpidJms() && sharedPrefetch() == unackedCount() + 1;
+    }
+
+    boolean isTransacted() {
+        return channel.transaction() != null;
+    }
+
     void onUnacknowledgedLimit(String reason) {
         precondition(0, reason);
     }

@@ -150,6 +150,16 @@ final class ChannelConsumer implements ConsumerTarget {
     }
 
     @Override
+    public boolean isPulling() {
+        return consumeHandler.isPulling();
+    }
+
+    @Override
+    public boolean isTransacted() {
+        return consumeHandler.isTransacted();
+    }
+
+    @Override
     public void onUnacknowledgedLimit(String reason) {
         consumeHandler.onUnacknowledgedLimit(reason);
     }

@@ -63,6 +63,10 @@ final class Amqp10TransactionRegistry {
         this.connection = connection;
     }
 
+    boolean hasOpen() {
+        return !open.isEmpty();
+    }
+
     /** Starts a transaction; returns null if the limit is reached. */
     @Nullable
     Transaction declare(TransactionCoordinatorLink coordinator) {

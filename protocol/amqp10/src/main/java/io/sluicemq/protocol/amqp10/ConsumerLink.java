@@ -512,6 +512,11 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     @Override
+    public boolean isTransacted() {
+        return connection().transactions().hasOpen();
+    }
+
+    @Override
     public void onUnacknowledgedLimit(String reason) {
         revokeDeliveries(new Amqp10Error(AmqpError.RESOURCE_LIMIT_EXCEEDED, reason), reason);
     }

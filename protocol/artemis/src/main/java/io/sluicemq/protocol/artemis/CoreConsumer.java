@@ -275,6 +275,11 @@ final class CoreConsumer extends CreditedConsumer {
     }
 
     @Override
+    public boolean isTransacted() {
+        return session.transaction.includesAcks();
+    }
+
+    @Override
     public void onUnacknowledgedLimit(String reason) {
         // A disconnect packet has no text, so the next commit reports the reason.
         if (session.transaction.includesAcks()) {

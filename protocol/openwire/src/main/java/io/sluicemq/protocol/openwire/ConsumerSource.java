@@ -273,6 +273,11 @@ final class ConsumerSource extends CreditedConsumer {
     }
 
     @Override
+    public boolean isTransacted() {
+        return connection.dispatcher().transactions().mayHaveOpen();
+    }
+
+    @Override
     public void onUnacknowledgedLimit(String reason) {
         consumer.disconnect(OpenWireError.general(reason));
     }

@@ -67,6 +67,10 @@ final class OpenWireTransactions {
         this.connection = connection;
     }
 
+    boolean mayHaveOpen() {
+        return !locals.isEmpty() || xa != null;
+    }
+
     private XaSession xa() {
         if (xa == null) {
             xa = connection.session().openXa();

@@ -280,6 +280,11 @@ final class StompConsumer extends CreditedConsumer {
     }
 
     @Override
+    public boolean isTransacted() {
+        return connection.channels().stream().anyMatch(StompSession::hasTransactions);
+    }
+
+    @Override
     public void onUnacknowledgedLimit(String reason) {
         connection.fail(null, reason);
     }

@@ -103,6 +103,10 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
                 ConnectionReport.blockedOn(producer), links, producer.targets());
     }
 
+    boolean hasTransactions() {
+        return !transactions.isEmpty();
+    }
+
     @Override
     public boolean consumes() {
         return !subscriptions.isEmpty();

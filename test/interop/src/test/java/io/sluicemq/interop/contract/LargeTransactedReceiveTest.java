@@ -10,10 +10,13 @@ import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A transaction that receives more messages than the broker can keep unacknowledged ends with an error. */
 @Tag("full")
@@ -24,16 +27,9 @@ class LargeTransactedReceiveTest {
     @ParameterizedTest
     @EnumSource(names = {"QPID_JMS", "ARTEMIS", "QPID_0_10", "ACTIVEMQ_6"})
     void shouldNameTheLimitAndRequeueTheMessages(ContractClient client, @TempDir Path directory) throws Exception {
-        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "limits: {message-memory: 12MiB}");
-        try (SluiceMQ server = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        try (SluiceMQ server = start(directory);
                 var admin = RabbitMqContractDriver.open(server.amqpPort(), "guest", "guest")) {
-            Channel channel = admin.createChannel();
-            channel.queueDeclare("q", true, false, false, null);
-            channel.confirmSelect();
-            for (int i = 0; i < COUNT; i++) {
-                channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[100]);
-            }
-            channel.waitForConfirmsOrDie();
+            Channel channel = fill(admin.createChannel());
             ContractConnection connection = client.driver
                     .connect(new ContractDriver.Settings(server.amqpPort(), "guest", "guest", "c", false))
                     .expectFailure();
@@ -44,6 +40,52 @@ class LargeTransactedReceiveTest {
             }
             ContractFixture.eventually(() -> assertThat(channel.messageCount("q")).isEqualTo(COUNT));
         }
+    }
+
+    @Tag("extended")
+    @ParameterizedTest
+    @EnumSource(names = {"HORNETQ", "QPID_0_9_1"})
+    void shouldNameTheLimitToOlderClients(ContractClient client, @TempDir Path directory) throws Exception {
+        shouldNameTheLimitAndRequeueTheMessages(client, directory);
+    }
+
+    /** Without acknowledgements, only the timeout of 30 s distinguishes the transaction from a prefetch. */
+    @Tag("extended")
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldCloseATransactedChannelWithoutAPrefetch(boolean acknowledges, @TempDir Path directory) throws Exception {
+        try (SluiceMQ server = start(directory);
+                var connection = RabbitMqContractDriver.open(server.amqpPort(), "guest", "guest")) {
+            Channel admin = fill(connection.createChannel());
+            Channel channel = connection.createChannel();
+            CompletableFuture<String> reason = new CompletableFuture<>();
+            channel.addShutdownListener(cause -> reason.complete(cause.getMessage()));
+            channel.txSelect();
+
+            channel.basicConsume("q", (_, delivery) -> {
+                if (acknowledges && channel.isOpen()) {
+                    channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
+                }
+            }, _ -> {});
+
+            assertThat(reason.get(2, TimeUnit.MINUTES)).contains("limits.message-memory");
+            ContractFixture.eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(COUNT));
+        }
+    }
+
+    private static SluiceMQ start(Path directory) throws Exception {
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "limits: {message-memory: 12MiB}");
+        return SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+    }
+
+    private static Channel fill(Channel channel) throws Exception {
+        channel.queueDeclare("q", true, false, false, null);
+        channel.confirmSelect();
+        for (int i = 0; i < COUNT; i++) {
+            channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[100]);
+        }
+        channel.waitForConfirmsOrDie();
+        return channel;
     }
 
     private static Exception receiveUntilError(ContractClient client, ContractConnection connection) throws Exception {
@@ -61,6 +103,8 @@ class LargeTransactedReceiveTest {
             }
         }
         // Core cannot send a reason with the end of a consumer.
-        return client == ContractClient.ARTEMIS ? catchException(session.jms::commit) : connection.awaitError();
+        return client.driver instanceof CoreContractDriver
+                ? catchException(session.jms::commit)
+                : connection.awaitError();
     }
 }
