@@ -19,7 +19,7 @@ public record DuplicateId(long scope, long high, long low) {
     /** The message header in which applications set the ID, as in ActiveMQ Artemis. */
     public static final String HEADER = "_AMQ_DUPL_ID";
 
-    private static final long GROUP_MASK = (1 << 22) - 1;
+    private static final long GROUP_MASK = (1 << 24) - 1;
     private static final long FNV_OFFSET = 0xcbf29ce484222325L;
     private static final long FNV_PRIME = 0x100000001b3L;
 
@@ -73,7 +73,7 @@ public record DuplicateId(long scope, long high, long low) {
     }
 
     /**
-     * Returns this ID in an eviction group, which replaces 22 bits of it. Caches ignore the group when
+     * Returns this ID in an eviction group, which replaces 24 bits of it. Caches ignore the group when
      * they compare IDs, so the IDs in older journals remain valid.
      */
     public DuplicateId inGroup(int group) {

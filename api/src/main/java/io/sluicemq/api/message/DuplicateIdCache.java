@@ -31,6 +31,7 @@ public final class DuplicateIdCache {
 
     private static final int CLASS_BYTES = 40;
     private static final int CLASS_LEVELS = 4;
+    private static final int FNV_PRIME = 0x01000193;
     private static final int MIN_TABLE_SIZE = 16;
 
     /** Topics often have a single ID, so a scope stores its oldest ID in its own fields. */
@@ -160,9 +161,9 @@ public final class DuplicateIdCache {
     public static int groupOf(String user, String targetQueue, @Nullable String topic) {
         int prefix = 0;
         for (int i = 0; topic != null && i < topic.length() && Character.isLetter(topic.charAt(i)); i++) {
-            prefix = 31 * prefix + topic.charAt(i);
+            prefix = (prefix ^ topic.charAt(i)) * FNV_PRIME;
         }
-        return (reduce(prefix, 6) << 16) | (reduce(user.hashCode(), 8) << 8) | (topic == null ? 0 : 0x80)
+        return (reduce(prefix, 8) << 16) | (reduce(user.hashCode(), 8) << 8) | (topic == null ? 0 : 0x80)
                 | reduce(targetQueue.hashCode(), 7);
     }
 
