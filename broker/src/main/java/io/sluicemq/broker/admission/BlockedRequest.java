@@ -171,7 +171,10 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         }
     }
 
-    /** No timeout applies, because {@code block-timeout} and deferral belong to a full address. */
+    /**
+     * No timeout applies, because {@code block-timeout} and deferral belong to a full address. A reason that names an
+     * address stands for its deferred messages, which the request may join.
+     */
     void awaitAlarm(BlockedReason reason) {
         account = null;
         alarm = reason;
@@ -179,6 +182,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         admission.awaitingAlarm.add(this);
         if (request.permit instanceof RatePermit permit && permit.reason() != null) {
             awaitRateLimit(permit);
+        } else if (!reason.isAlarm() && admission.deferrer instanceof PublishDeferrer deferrer) {
+            timeoutTimer = loop.schedule(Math.max(0, request.sinceNanos() + deferrer.delayNanos - loop.nanoTime()),
+                    () -> deferrer.defer(this, messages()));
         }
         request.onBlockedReasonChanged(reason);
     }
@@ -285,6 +291,8 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     void onDeferrerChanged() {
         if (ticket != null) {
             scheduleTimeout();
+        } else if (alarm != null && !alarm.isAlarm() && admission.awaitingAlarm.contains(this)) {
+            awaitAlarm(alarm);
         }
     }
 

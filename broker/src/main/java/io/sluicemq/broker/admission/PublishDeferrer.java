@@ -82,8 +82,12 @@ public final class PublishDeferrer {
         List<Message> messages = ((Deferrable) blocked.request()).messagesBlockedBy(blocked.account());
         if (messages == null) {
             admission.reject(blocked, delayNanos);
-            return;
+        } else {
+            defer(blocked, messages);
         }
+    }
+
+    void defer(BlockedRequest blocked, List<Message> messages) {
         Set<String> names = messages.stream().map(DeferralQueue::nameFor).collect(Collectors.toSet());
         Completion ready = new Completion(admission.loop) {
             @Override

@@ -165,7 +165,7 @@ public final class BrokerEngine implements BridgeBroker {
         VirtualHost host = new VirtualHost(placed, home, contexts, credits, settings, queueIds, queuesByUser);
         SessionRegistry registry = sessions[home.loop.index()];
         host.clientSessions().publishWillsWith(
-                (user, clientId, will) -> new WillPublisher(registry, host, user, clientId).publish(will));
+                (user, clientId, will, done) -> new WillPublisher(registry, host, user, clientId, done).publish(will));
         return host;
     }
 

@@ -344,6 +344,15 @@ public final class Queue {
         parts.dequeue.releaseAccounts(message);
     }
 
+    /** Runs the listener once on the queue's loop, when the queue is deleted or its last message has left. */
+    public void whenEmpty(Runnable listener) {
+        parts.dequeue.whenEmpty(listener);
+    }
+
+    public void cancelWhenEmpty(Runnable listener) {
+        parts.dequeue.cancelWhenEmpty(listener);
+    }
+
     /** Resumes eviction, expiry and dispatch. */
     public void onDeadLettersUnblocked() {
         parts.loop().assertCurrent();

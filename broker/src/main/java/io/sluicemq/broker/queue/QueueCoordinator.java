@@ -361,6 +361,7 @@ final class QueueCoordinator extends QueueState {
         removed = true;
         account().close();
         purge(true);
+        dequeue.notifyIfEmpty();
         pager.trimUnacked();
         expiry.stop();
         groups.close();

@@ -198,6 +198,9 @@ final class PublishHandler {
     }
 
     private @Nullable BlockedReason blockingAlarm(RoutedPublish publish) {
+        if (session.blockingPredecessor(publish.message(), publish.route()) instanceof BlockedReason predecessor) {
+            return predecessor;
+        }
         // Clients must be able to delete or replace the retained messages that hold the space.
         if (context.alarms.hasDiskShareAlarm() && !context.alarms.hasMemoryAlarm()
                 && publish.route().retained() instanceof RetainedTopics topics

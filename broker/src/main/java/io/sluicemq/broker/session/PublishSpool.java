@@ -533,7 +533,9 @@ final class PublishSpool {
 
         @Override
         protected @Nullable BlockedReason blockingAlarm() {
-            return session.alarm().blockPublish(lane.producer, route, entry.durable);
+            return session.blockingPredecessor(entry.destination.address, route) instanceof BlockedReason predecessor
+                    ? predecessor
+                    : session.alarm().blockPublish(lane.producer, route, entry.durable);
         }
 
         @Override

@@ -54,6 +54,7 @@ final class ServerResumableSession implements ResumableSession {
         this.context = session.context();
         this.state = opened.session();
         this.resumed = opened.resumed();
+        session.producers().followPredecessors(opened.pendingWills());
     }
 
     @Override

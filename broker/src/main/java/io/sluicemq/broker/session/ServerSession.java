@@ -277,6 +277,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         ClientSessionRegistry.Request request = new ClientSessionRegistry.Request(
                 this, clientId, discard, expiryMillis,
                 () -> host.home().loop.send(context.loop, spec.listener()::onTakenOver),
+                wills -> host.home().loop.send(context.loop, () -> producers().onWillsChanged(wills)),
                 crossLoop(Callback.of(
                         opened -> callback.onSuccess(new ServerResumableSession(this, authorizer, opened)),
                         callback::onFailure)));

@@ -44,6 +44,7 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import io.sluicemq.broker.vhost.VirtualHost;
+import io.vavr.collection.TreeMap;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -78,6 +79,7 @@ public final class SessionProducers
     private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
+    private @Nullable PredecessorBarrier barrier;
     private boolean countsUnrouted = true;
 
     SessionProducers(
@@ -150,6 +152,25 @@ public final class SessionProducers
 
     SessionAlarmState alarm() {
         return alarm;
+    }
+
+    /** Orders the session's publishes behind these wills, and behind the messages that are deferred now. */
+    void followPredecessors(TreeMap<String, Integer> pendingWills) {
+        if (!pendingWills.isEmpty() || host.hasDeferredMessages()) {
+            barrier = new PredecessorBarrier(host, context, admission, pendingWills);
+        }
+    }
+
+    void onWillsChanged(TreeMap<String, Integer> pendingWills) {
+        if (barrier != null) {
+            barrier.onWillsChanged(pendingWills);
+        }
+    }
+
+    /** Returns the reason for which a publish must wait for a message of an earlier connection, or null. */
+    @Nullable
+    BlockedReason blockingPredecessor(Message message, RoutingResult route) {
+        return barrier == null || route.size() == 0 ? null : barrier.block(message);
     }
 
     void refreshAlarm() {
@@ -627,6 +648,9 @@ public final class SessionProducers
     void close() {
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
+        if (barrier != null) {
+            barrier.close();
+        }
         input.close();
         context.disk.remove(disk);
         if (requests != null) {

@@ -13,6 +13,7 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.vhost.VirtualHost;
+import io.vavr.collection.TreeMap;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -27,12 +28,16 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
     private static final int SESSION_BYTES = 4096;
 
     private final ServerSession session;
+    private @Nullable Runnable done;
 
-    public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId) {
+    /** @param done runs once, when the will is enqueued, deferred or dropped */
+    public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId, Runnable done) {
         super(host.home().loop);
         session = registry.openDetached(new SessionSpec(host.name(), user, "will", "MQTT", "", clientId, false, this),
                 host);
         session.producers().deferBlockedPublishes(MAX_BLOCKED);
+        session.producers().followPredecessors(TreeMap.empty());
+        this.done = done;
     }
 
     public void publish(Message will) {
@@ -80,6 +85,10 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
     private void onCompleted(@Nullable BrokerError error) {
         session.context().counters.add(Counter.DROPPED_WILLS, error == null ? 0 : 1);
         session.loop().execute(this::close);
+        if (done != null) {
+            session.loop().execute(done);
+            done = null;
+        }
     }
 
     private void close() {

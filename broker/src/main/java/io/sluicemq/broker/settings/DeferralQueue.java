@@ -39,12 +39,17 @@ public final class DeferralQueue {
     }
 
     public static String nameFor(Message message) {
+        return nameFor(message, message.scope());
+    }
+
+    /** Returns the name for the message's address and the given scope. */
+    public static String nameFor(Message message, AddressScope scope) {
         String address = switch (message.exchange()) {
             case "" -> "queue." + message.routingKey();
             case AddressOperations.TOPIC_EXCHANGE -> "topic." + message.routingKey();
             default -> "exchange." + message.exchange();
         };
-        return prefixOf(message.scope())
+        return prefixOf(scope)
                 + (address.length() > MAX_ADDRESS_CHARACTERS
                         ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8))
                         : address);

@@ -26,6 +26,7 @@ import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.recovery.RecoveredSession;
+import io.vavr.collection.TreeMap;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -47,16 +48,21 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 public final class ClientSessionRegistry {
-    /** @param takeOver asks the requester to release the session again; it runs on the home loop */
+    /**
+     * @param takeOver asks the requester to release the session again; it runs on the home loop
+     * @param onWillEnded receives the remaining {@link Opened#pendingWills} on the home loop
+     */
     public record Request(
             QueueOwner owner, String clientId, boolean discard, long expiryMillis, Runnable takeOver,
-            CrossLoopCallback<Opened> response) {}
+            Consumer<TreeMap<String, Integer>> onWillEnded, CrossLoopCallback<Opened> response) {}
 
-    public record Opened(ClientSession session, boolean resumed) {}
+    /** @param pendingWills the number of the client ID's wills that are published but in no queue yet, by topic */
+    public record Opened(ClientSession session, boolean resumed, TreeMap<String, Integer> pendingWills) {}
 
     /** Publishes a will with the permissions of its user and client ID. */
     public interface WillSink {
-        void publish(UserPrincipal user, String clientId, Message will);
+        /** @param done runs once on the home loop, when the will is enqueued, deferred or dropped */
+        void publish(UserPrincipal user, String clientId, Message will, Runnable done);
     }
 
     private static final int MAX_EVICTIONS = 256;
@@ -67,6 +73,8 @@ public final class ClientSessionRegistry {
     /** The number of sessions that subscribe to each shared queue. */
     private final Map<String, Integer> members = new HashMap<>();
 
+    /** By client ID, because a will can outlive its session. */
+    private final Map<String, TreeMap<String, Integer>> pendingWills = new HashMap<>();
     private @Nullable WillSink wills;
     private long nextEvictionNanos = Long.MIN_VALUE;
 
@@ -106,7 +114,7 @@ public final class ClientSessionRegistry {
         } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
             found.holder = request;
             update(found, found.state.with(request.expiryMillis(), 0));
-            host.home().whenDurable(() -> request.response().done(loop(), new Opened(found, true)));
+            host.home().whenDurable(() -> request.response().done(loop(), opened(found, true)));
         } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
                 new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
                 request.response())) {
@@ -115,6 +123,10 @@ public final class ClientSessionRegistry {
             }
             create(request, user, found != null);
         }
+    }
+
+    private Opened opened(ClientSession session, boolean resumed) {
+        return new Opened(session, resumed, pendingWills.getOrDefault(session.state.clientId(), TreeMap.empty()));
     }
 
     private boolean isInUse(ClientSession session) {
@@ -162,7 +174,7 @@ public final class ClientSessionRegistry {
         session.holder = request;
         session.append(host.home(), state);
         host.home().counters.increment(Counter.RESUMABLE_SESSIONS);
-        Runnable respond = () -> request.response().done(loop(), new Opened(session, false));
+        Runnable respond = () -> request.response().done(loop(), opened(session, false));
         deleteQueue(session.queue, session.durable || replaces ? () -> host.home().whenDurable(respond) : respond);
     }
 
@@ -228,7 +240,7 @@ public final class ClientSessionRegistry {
         UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
         session.holder = null;
         if (will != null && !delayed) {
-            requireNonNull(wills).publish(requireNonNull(user), session.state.clientId(), will.message());
+            publishWill(requireNonNull(user), session.state.clientId(), will.message());
         }
         if (ends) {
             end(session);
@@ -260,6 +272,24 @@ public final class ClientSessionRegistry {
         return record.array();
     }
 
+    private TreeMap<String, Integer> addPendingWills(String clientId, String topic, int delta) {
+        TreeMap<String, Integer> before = pendingWills.getOrDefault(clientId, TreeMap.empty());
+        int count = before.getOrElse(topic, 0) + delta;
+        TreeMap<String, Integer> after = count == 0 ? before.remove(topic) : before.put(topic, count);
+        pendingWills.compute(clientId, (_, _) -> after.isEmpty() ? null : after);
+        return after;
+    }
+
+    private void publishWill(UserPrincipal user, String clientId, Message will) {
+        addPendingWills(clientId, will.routingKey(), 1);
+        requireNonNull(wills).publish(user, clientId, will, () -> {
+            TreeMap<String, Integer> remaining = addPendingWills(clientId, will.routingKey(), -1);
+            if (sessions.get(clientId) instanceof ClientSession session && session.holder != null) {
+                session.holder.onWillEnded().accept(remaining);
+            }
+        });
+    }
+
     private void publishWill(ClientSession session) {
         State state = session.state;
         if (state.will().bytes().length == 0) {
@@ -275,7 +305,7 @@ public final class ClientSessionRegistry {
         try {
             Message message = MessageRecord.decode(
                     ByteBuffer.wrap(state.will().bytes()), host.config()::format, _ -> null);
-            requireNonNull(wills).publish(user, state.clientId(),
+            publishWill(user, state.clientId(),
                     message.scope(state.willRetained() ? AddressScope.RETAINED : AddressScope.NONE));
         } catch (MalformedRecordException e) {
             host.home().counters.increment(Counter.DROPPED_WILLS);

@@ -228,6 +228,11 @@ public final class VirtualHost implements RoutingView {
         return clientSessions;
     }
 
+    /** May be called from any loop. */
+    public boolean hasDeferredMessages() {
+        return deferredAccount.usedMessages() > 0;
+    }
+
     public StreamMarkRegistry streamMarks() {
         return streamMarks;
     }

@@ -13,7 +13,9 @@ import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +38,7 @@ public final class DequeueHandler {
 
     /** A queue without a dead-letter destination can still have blocked poison messages. */
     private boolean hasDeadLettered;
+    private @Nullable Set<Runnable> emptyListeners;
 
     DequeueHandler(QueueState queue) {
         this.queue = queue;
@@ -178,6 +181,29 @@ public final class DequeueHandler {
         queue.account().release(queue.loop(), sizeBytes, 1);
         if (charge != null) {
             charge.onRemoved(queue.loop());
+        }
+        notifyIfEmpty();
+    }
+
+    /** Runs the listener once, when the queue is deleted or has neither messages nor pending dead letters. */
+    public void whenEmpty(Runnable listener) {
+        if (emptyListeners == null) {
+            emptyListeners = new LinkedHashSet<>();
+        }
+        emptyListeners.add(listener);
+        notifyIfEmpty();
+    }
+
+    public void cancelWhenEmpty(Runnable listener) {
+        if (emptyListeners != null) {
+            emptyListeners.remove(listener);
+        }
+    }
+
+    public void notifyIfEmpty() {
+        if (emptyListeners != null && (queue.isRemoved() || queue.account().usedMessages() == 0)) {
+            emptyListeners.forEach(queue.loop()::execute);
+            emptyListeners = null;
         }
     }
 

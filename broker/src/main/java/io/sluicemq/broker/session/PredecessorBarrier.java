@@ -1,0 +1,94 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.vhost.VirtualHost;
+import io.vavr.collection.Map;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a resumable session's publishes behind the wills and deferred messages of earlier connections, for each topic
+ * (MQTT 5.0 §4.6). A gate alone does not order them, because it can grant capacity to several loops at once.
+ *
+ * <p>Only a session that opens while such messages exist has a barrier. Owned by the session's loop.
+ */
+@LoopOwned
+final class PredecessorBarrier {
+
+    private static final List<AddressScope> SCOPES = List.of(AddressScope.NONE, AddressScope.RETAINED);
+
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final AdmissionController admission;
+    /** The deferral queues that the session waits for, with their listeners. */
+    private final LinkedHashMap<QueueProxy, Runnable> awaited = new LinkedHashMap<>(0);
+    /** The deferral queues that have been empty since the session opened. */
+    private final Set<QueueProxy> drained = new HashSet<>(0);
+    private Map<String, Integer> pendingWills;
+
+    /** @param pendingWills the number of the client's wills that are in no queue yet, by topic */
+    PredecessorBarrier(VirtualHost host, LoopContext context, AdmissionController admission,
+            Map<String, Integer> pendingWills) {
+        this.host = host;
+        this.context = context;
+        this.admission = admission;
+        this.pendingWills = pendingWills;
+    }
+
+    void onWillsChanged(Map<String, Integer> remaining) {
+        pendingWills = remaining;
+        admission.onAlarmChanged();
+    }
+
+    /** Returns null if the message may proceed. Otherwise its admission is retried when its predecessors have ended. */
+    @Nullable
+    BlockedReason block(Message message) {
+        String topic = message.routingKey();
+        if (pendingWills.containsKey(topic)) {
+            // Without an address, the publish is not deferred, which would let it overtake the will.
+            return reason("", "the will of the client's previous connection for '" + topic + "'");
+        }
+        for (AddressScope scope : SCOPES) {
+            if (host.table().queue(DeferralQueue.nameFor(message, scope)) instanceof QueueProxy queue
+                    && !drained.contains(queue)) {
+                awaited.computeIfAbsent(queue, this::listen);
+                return reason(topic, "deferred messages go first");
+            }
+        }
+        return null;
+    }
+
+    private BlockedReason reason(String address, String text) {
+        return new BlockedReason(address, host.name(), text, UncooperativeProducerAction.PAUSE);
+    }
+
+    private Runnable listen(QueueProxy proxy) {
+        // The round trip lets the last deferred message reach its queues on the other loops.
+        Runnable listener = () -> proxy.home().afterAllLoops(
+                () -> proxy.home().loop.send(context.loop, () -> onDrained(proxy)));
+        proxy.run(context.loop, () -> proxy.queue().whenEmpty(listener));
+        return listener;
+    }
+
+    private void onDrained(QueueProxy proxy) {
+        awaited.remove(proxy);
+        drained.removeIf(each -> each.queue().isRemoved());
+        drained.add(proxy);
+        admission.onAlarmChanged();
+    }
+
+    void close() {
+        awaited.forEach((proxy, listener) -> proxy.run(context.loop, () -> proxy.queue().cancelWhenEmpty(listener)));
+    }
+}
