@@ -4,6 +4,7 @@ package io.sluicemq.api.admin;
  * A snapshot of a consumer.
  *
  * @param client the connection's name with its client ID and user
+ * @param userId distinguishes equal user names of different identity providers
  * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
  * @param credit the credit mode: {@code none}, {@code shared} or {@code limit}
  * @param settledMessages the total since the consumer was created
@@ -15,6 +16,7 @@ public record ConsumerView(
         String connection,
         String client,
         String user,
+        String userId,
         String tag,
         boolean autoAck,
         boolean browseOnly,

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -45,7 +46,11 @@ final class AdminViewMapper {
         return new QueueDescriptor(
                 virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
                 proxy.ownership().kind(), proxy.ownership().user(),
-                queue.owner() instanceof ServerSession session ? session.clientId() : "", proxy.isShared());
+                queue.owner() instanceof ServerSession session ? session.clientId() : "", userIdOf(queue.owner()), proxy.isShared());
+    }
+
+    private static String userIdOf(@Nullable ConnectionIdentity connection) {
+        return connection instanceof ServerSession session ? session.principal().id() : "";
     }
 
     static QueueView view(QueueDescriptor info, Queue queue) {
@@ -84,8 +89,8 @@ final class AdminViewMapper {
         var spec = consumer.spec();
         String user = consumer.client() instanceof ServerSession session ? session.user() : "";
         return new ConsumerView(
-                queue.virtualHost(), queue.name(), sample.connection(), sample.client(), user, spec.tag(),
-                spec.settled(),
+                queue.virtualHost(), queue.name(), sample.connection(), sample.client(), user,
+                userIdOf(consumer.client()), spec.tag(), spec.settled(),
                 spec.browseOnly(), spec.exclusive(), spec.priority(), spec.prefetch(),
                 spec.credit().name().toLowerCase(Locale.ROOT), sample.unsettledMessages(), sample.settledMessages(),
                 sample.slowMillis());

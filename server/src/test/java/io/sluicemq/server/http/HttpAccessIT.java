@@ -3,6 +3,7 @@ package io.sluicemq.server.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
@@ -303,7 +304,16 @@ class HttpAccessIT {
         try (HttpTestClient tenant = new HttpTestClient(broker).as("tenant", "own");
                 Connection other = connect("ann", "secret", "confidential")) {
             Connection own = connect("tenant", "own", "mine");
-            other.createChannel();
+            Channel foreign = other.createChannel();
+            foreign.basicConsume(foreign.queueDeclare("ann", false, true, false, null).getQueue(), (_, _) -> {}, _ -> {});
+            Channel channel = own.createChannel();
+            String queue = channel.queueDeclare().getQueue();
+            channel.basicConsume(queue, (_, _) -> {}, _ -> {});
+            assertThat(http.get("/api/consumers").http().body()).contains("mine", "confidential");
+            assertThat(tenant.get("/api/consumers").http().body()).contains("mine");
+            assertThat(tenant.get("/api/queues/shop/" + HttpTestClient.encoded(queue)).json().path("owner").asString()).contains("mine");
+            assertThat(tenant.get("/api/queues/shop/ann").json().path("consumers").asInt()).isOne();
+            assertThat(tenant.delete("/api/queues/shop/ann/contents").http().body()).doesNotContain("confidential");
             String name = await().until(() -> http.get("/api/connections/username/ann").json(), all -> !all.isEmpty())
                     .get(0).path("name").asString();
             await().until(() -> tenant.get("/api/connections").http().body().contains("mine"));

@@ -114,11 +114,15 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
     }
 
     private static List<ConnectionView> visible(ApiRequest call, List<ConnectionView> all) {
-        boolean ofOthers = call.login().hasRole(AdminRole.MONITOR);
         return all.stream()
                 .filter(each -> call.canAccess(each.virtualHost()))
-                .filter(each -> ofOthers || each.userId().equals(call.login().user().id()))
+                .filter(each -> showsConnectionsOf(call, each.userId()))
                 .toList();
+    }
+
+    /** The role {@code management} sees only the connections of its own user, wherever a response names one. */
+    static boolean showsConnectionsOf(ApiRequest call, String userId) {
+        return call.login().hasRole(AdminRole.MONITOR) || userId.equals(call.login().user().id());
     }
 
     private ApiResponse ofUser(ApiRequest call) {
@@ -265,7 +269,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
     private ApiResponse consumers(ApiRequest call, List<String> hosts) {
         List<ConsumerView> all = call.await(broker.consumers(
                 hosts.stream().flatMap(each -> broker.queues(each).stream()).toList()));
-        return CONSUMERS.respond(call, all, ConnectionHttpRoutes::json);
+        return CONSUMERS.respond(call, all.stream().filter(each -> showsConnectionsOf(call, each.userId())).toList(), ConnectionHttpRoutes::json);
     }
 
     public static ObjectNode json(ConsumerView consumer) {

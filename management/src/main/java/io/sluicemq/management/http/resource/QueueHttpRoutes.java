@@ -25,6 +25,7 @@ import io.sluicemq.management.http.snapshot.QueueHealth;
 import io.sluicemq.management.http.snapshot.Subscription;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -143,7 +144,8 @@ public final class QueueHttpRoutes {
         ObjectNode json = rows(call, ColumnSelection.ALL).apply(found.getFirst());
         Subscription.topicsOf(broker, info).forEach(json.putArray("topics")::add);
         ArrayNode consumers = json.putArray("consumer_details");
-        call.await(broker.consumers(List.of(info)))
+        call.await(broker.consumers(List.of(info))).stream()
+                .filter(consumer -> ConnectionHttpRoutes.showsConnectionsOf(call, consumer.userId()))
                 .forEach(consumer -> consumers.add(ConnectionHttpRoutes.json(consumer)));
         return ApiResponse.of(json);
     }
@@ -164,7 +166,7 @@ public final class QueueHttpRoutes {
                 .column("durable", queue -> queue.descriptor().spec().durable())
                 .column("auto_delete", queue -> queue.descriptor().spec().autoDelete())
                 .column("exclusive", queue -> queue.descriptor().spec().exclusive())
-                .column("owner", queue -> queue.descriptor().owner().isEmpty() ? null : queue.descriptor().owner())
+                .column("owner", queue -> owner(call, queue.descriptor()))
                 .column("auto_created",
                         queue -> queue.descriptor().spec().arguments().containsKey(QueueSpec.AUTO_CREATED))
                 .column("subscription", queue -> queue.descriptor().describeSubscription())
@@ -196,6 +198,15 @@ public final class QueueHttpRoutes {
                 .column("removed_messages", QueueHttpRoutes::removedMessages)
                 .column("limits", queue -> RecordJson.write(queue.limits()))
                 .column("message_stats", queue -> CommonJsonFields.stats(queue.rates()));
+    }
+
+    private static @Nullable String owner(ApiRequest call, QueueDescriptor queue) {
+        if (queue.owner().isEmpty()) {
+            return null;
+        }
+        return ConnectionHttpRoutes.showsConnectionsOf(call, queue.ownerUserId())
+                ? queue.owner()
+                : "a connection of another user";
     }
 
     private void writePolicies(QueueView queue, ObjectNode row) {

@@ -93,7 +93,8 @@ export const queue = {
                 ]))),
             messagePanel(context),
             panel('Consumers', table({
-                caption: 'Consumers', rows: info.consumer_details, empty: 'No consumers.',
+                caption: 'Consumers', rows: info.consumer_details,
+                empty: info.consumers > 0 ? 'The consumers belong to other users.' : 'No consumers.',
                 key: each => each.channel_details.connection_name + ' ' + each.consumer_tag,
                 columns: [
                     {name: 'Consumer', cell: each => each.consumer_tag || '(no name)'},
