@@ -17,7 +17,9 @@ import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsDestinations;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +42,7 @@ final class CoreNames {
     private static final Pattern GENERATED = Pattern.compile("\\p{XDigit}{8}(?:-\\p{XDigit}{4}){4}\\p{XDigit}{8}");
 
     private static final int GENERATED_LENGTH = 36;
+    private static final int JOINED_ENTRY_BYTES = 96;
 
     /** Precedes the UUID in a temporary queue's ID. The broker's own names never have a colon. */
     static final String CLIENT_CHOSEN = "core:";
@@ -50,6 +53,8 @@ final class CoreNames {
     private final AddressOperations addresses;
     private final CoreDialect dialect;
 
+    /** The subscriptions of other users that this connection has declared with their topic. */
+    private final Set<String> joined = new HashSet<>(0);
     private boolean jms;
     private boolean usesPrefixes;
 
@@ -150,6 +155,26 @@ final class CoreNames {
     boolean isOtherUsersAlias(String name, QueueSpec queue) {
         return !withoutPrefix(name).equals(queue.name()) && !name.contains(SEPARATOR)
                 && addresses.isOtherUsersSubscription(queue.name());
+    }
+
+    /**
+     * Returns whether a Core API client must not find the queue under this name. Such a consumer names no topic, so any
+     * subscriber could otherwise take the name of its queue and supply its messages. A JMS client compares the topic.
+     */
+    boolean isUnjoinedAlias(String name, QueueSpec queue) {
+        return !jms && isOtherUsersAlias(name, queue) && !joined.contains(queue.name());
+    }
+
+    /** Records that the client has declared a subscription. Returns an error if connection memory is exhausted. */
+    @Nullable
+    BrokerError join(String queue) {
+        if (!jms && addresses.isOtherUsersSubscription(queue) && !joined.contains(queue)) {
+            if (session.connectionMemory().reserve(JOINED_ENTRY_BYTES + 2L * queue.length()) instanceof BrokerError error) {
+                return error;
+            }
+            joined.add(queue);
+        }
+        return null;
     }
 
     private boolean belongsTo(QueueSpec queue, String address) {

@@ -89,7 +89,7 @@ final class CoreTopology {
     /** Finds a consumer's queue and continues, or fails the call. */
     void openQueue(String name, long call, Consumer<QueueSpec> next) {
         Runnable find = () -> {
-            if (visibleSource(name) instanceof QueueSpec queue) {
+            if (visibleSource(name) instanceof QueueSpec queue && !isHidden(name, queue, call)) {
                 next.accept(queue);
             } else {
                 session.fail(call, missing(name));
@@ -107,6 +107,11 @@ final class CoreTopology {
         } else {
             find.run();
         }
+    }
+
+    /** A client that fails over repeats its consumers without a response, and before it identifies itself as JMS. */
+    private boolean isHidden(String name, QueueSpec queue, long call) {
+        return call != CoreSession.NO_RESPONSE && names.isUnjoinedAlias(name, queue);
     }
 
     /** Returns the same error for a queue that does not exist and for one that the user may not inspect. */
@@ -137,7 +142,8 @@ final class CoreTopology {
     }
 
     void queryQueue(String name) {
-        if ((name.equals(lastQueriedAddress) ? queueOfAddress(name) : visibleSource(name)) instanceof QueueSpec queue) {
+        if ((name.equals(lastQueriedAddress) ? queueOfAddress(name) : visibleSource(name)) instanceof QueueSpec queue
+                && !isHidden(name, queue, CALL)) {
             broker.topology().findQueue(queue.name(), session.commands.request(
                     status -> sendQueueInfo(name, queue, status.consumers(), status.readyMessages()),
                     error -> sendQueueInfo(name, error instanceof BrokerError.NotFound ? null : queue, 0, 0)));
@@ -275,7 +281,7 @@ final class CoreTopology {
             }
         } else if (!request.shared && (request.autoCreated && request.address.equals(request.name)
                 ? visibleSource(name)
-                : visibleQueue(name)) instanceof QueueSpec existing
+                : visibleQueue(name)) instanceof QueueSpec existing && !isHidden(name, existing, call)
                 && !(request.address.equals(request.name) && names.isOtherUsersAlias(name, existing))) {
             if (request.requiresResponse) {
                 session.fail(call, new CoreError(CoreError.QUEUE_EXISTS, "queue '" + name + "' already exists"));
@@ -304,7 +310,7 @@ final class CoreTopology {
                 queue -> new QueueSpec(queue, durable, request.temporary, shared && !durable, arguments);
         AddressOperations.TopicRoute route = broker.addresses().topic(topic);
         Consumer<String> subscribe = queue -> broker.addresses().openSubscription(named.apply(queue), route.exchange(),
-                route.bindingKey(), respond(call));
+                route.bindingKey(), session.request(call, _ -> onSubscribed(queue, call)));
         if (name.isEmpty() || address.isEmpty() || !PublishDestination.fits(name)
                 || !PublishDestination.fits(address)) {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE,
@@ -325,6 +331,14 @@ final class CoreTopology {
             // The client chose the name, so creation is a separate step that needs the configure permission.
             broker.topology().declareAddressQueue(named.apply(name),
                     session.request(call, _ -> subscribe.accept(name)));
+        }
+    }
+
+    private void onSubscribed(String queue, long call) {
+        if (names.join(queue) instanceof BrokerError error) {
+            session.fail(call, CoreError.of(error));
+        } else {
+            session.respond(call);
         }
     }
 

@@ -31,6 +31,7 @@ import java.util.Scanner;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.apache.activemq.artemis.api.core.ActiveMQException;
+import org.apache.activemq.artemis.api.core.ActiveMQNonExistentQueueException;
 import org.apache.activemq.artemis.api.core.ActiveMQSecurityException;
 import org.apache.activemq.artemis.api.core.QueueConfiguration;
 import org.apache.activemq.artemis.api.core.RoutingType;
@@ -253,6 +254,50 @@ class OwnershipTest {
 
         assertThat(second.receive(10_000)).isNotNull();
         second.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "auditors", "queues:#", "auditors public"})
+    void shouldRefuseASharedSubscriptionToACoreConsumerWithoutItsTopic(String read) throws Exception {
+        Session owner = jms("Core", BOSS, null);
+        owner.createSharedDurableConsumer(owner.createTopic("payroll"), "auditors").close();
+        String queue = "global-subscription:auditors";
+        channel(BOSS).queueDeclarePassive(queue);
+        broker.grant("", "#", read);
+        ClientSession ann = core(ANN);
+
+        for (String topic : List.of("payroll", "public")) {
+            assertThatThrownBy(() -> ann.createSharedQueue(sharedQueue("auditors", topic)))
+                    .isInstanceOf(ActiveMQSecurityException.class);
+        }
+        for (String name : List.of("payroll::auditors", queue)) {
+            assertThatThrownBy(() -> ann.createConsumer(name)).as(name).isInstanceOf(ActiveMQSecurityException.class);
+        }
+        assertThatThrownBy(() -> ann.createConsumer("auditors")).isInstanceOf(ActiveMQNonExistentQueueException.class);
+    }
+
+    private static QueueConfiguration sharedQueue(String name, String topic) {
+        return QueueConfiguration.of(name).setAddress(topic).setRoutingType(RoutingType.MULTICAST).setDurable(true);
+    }
+
+    @Test
+    void shouldAttachACoreConsumerToAnotherUsersSubscriptionOnlyIfItNamesTheTopic() throws Exception {
+        broker.grant("", "", "lure");
+        core(ANN).createSharedQueue(sharedQueue("refunds", "lure"));
+        SimpleString name = SimpleString.of("refunds");
+
+        ClientSession member = core(BOSS);
+        member.createConsumer("lure::refunds").close();
+        member.createSharedQueue(sharedQueue("refunds", "lure"));
+        member.createConsumer(name).close();
+        Session jms = jms("Core", BOSS, null);
+        jms.createSharedDurableConsumer(jms.createTopic("lure"), "refunds").close();
+
+        ClientSession boss = core(BOSS);
+        assertThatThrownBy(() -> boss.createConsumer(name)).isInstanceOf(ActiveMQNonExistentQueueException.class);
+        assertThat(boss.queueQuery(name).isExists()).isFalse();
+        boss.createQueue(QueueConfiguration.of(name).setAddress("payments").setRoutingType(RoutingType.ANYCAST));
+        assertThat(boss.queueQuery(name).getAddress().toString()).isEqualTo("payments");
     }
 
     @Test
