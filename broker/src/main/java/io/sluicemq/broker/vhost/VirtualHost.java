@@ -284,9 +284,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) || account() == null
-                ? account()
-                : deferredAccount;
+        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) ? account() : deferredAccount;
         return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
                 settings.get().limitsOf(queue));
     }

@@ -270,6 +270,16 @@ public final class InMemoryBroker implements AutoCloseable {
             return wire.ended();
         }
 
+        /** Closes the client's side of the socket, for a protocol that still processes its remaining input. */
+        public void closeInput() {
+            wire.loop().run(() -> {
+                if (server.peerClosed()) {
+                    server.inputEnded();
+                }
+            });
+            settle();
+        }
+
         /** Closes the socket without a protocol exchange. */
         public void drop() {
             if (!dropped) {
