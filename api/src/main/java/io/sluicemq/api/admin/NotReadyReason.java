@@ -4,8 +4,8 @@ package io.sluicemq.api.admin;
 public enum NotReadyReason {
     STOPPING("the broker is shutting down"),
     JOURNAL_FAILED("the journal has failed"),
-    /** The disk is full, or the journal has reached its size limit. */
-    JOURNAL_FULL("the journal or its disk is full"),
+    /** The journal is full, or a holder has reached its share of the disk. */
+    JOURNAL_FULL("a disk alarm is active"),
     MEMORY_ALARM("a memory alarm is active"),
     UNJOINED("this node is not a member of the cluster"),
     NO_QUORUM("this node cannot reach a majority of the cluster"),

@@ -14,6 +14,7 @@ import java.util.Map;
  * @param consumers the number of consumers, including browsers
  * @param oldestMillis the age of the oldest ready message; -1 if there is none or paging makes it unknown
  * @param paused whether an operator paused dispatch
+ * @param atDiskShare whether the queue or its user has reached its share of the disk, which blocks its producers
  * @param enqueuedMessages messages recovered at startup or enqueued since; equals those held plus those removed
  * @param removedMessages messages removed since startup, without the reasons that have not occurred
  */
@@ -39,6 +40,7 @@ public record QueueView(
         long droppedMessages,
         long refusedMessages,
         int blockedProducers,
+        boolean atDiskShare,
         MessageRates rates,
         long enqueuedMessages,
         Map<RemovalReason, Long> removedMessages) {

@@ -69,8 +69,8 @@ final class AdminViewMapper {
                 stats.residentMessages(), stats.residentBytes(), stats.consumers(),
                 queue.slowConsumerSettings() == null ? 0 : queue.gauges().slowConsumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
-                account.droppedMessages(), account.refusedMessages(), blocked, stats.rates(),
-                stats.enqueuedMessages(), stats.removedMessages());
+                account.droppedMessages(), account.refusedMessages(), blocked, queue.disk().isLimited(),
+                stats.rates(), stats.enqueuedMessages(), stats.removedMessages());
     }
 
     static LimitsView limits(AddressLimits limits) {

@@ -526,7 +526,10 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     }
 
     static UserChangeException notFound(AccountKind kind, String name) {
-        return new UserChangeException(UserChangeException.Reason.NOT_FOUND, kind.describe(name) + " not found");
+        String hint = kind == AccountKind.USER && name.equals(ServerConfig.GUEST.name())
+                ? ": the default user is not stored; create a user with 'sluicemq user add'"
+                : "";
+        return new UserChangeException(UserChangeException.Reason.NOT_FOUND, kind.describe(name) + " not found" + hint);
     }
 
     private synchronized void change(

@@ -131,6 +131,7 @@ class DiskExhaustionTest {
         flood(GREEDY, 10_000, _ -> "forgotten");
 
         assertIsolated("address 'forgotten' of user 'greedy'");
+        eventually().until(() -> broker.process().httpGet("/api/queues").contains("disk share reached"));
         broker.assertServed(GREEDY, "/");
 
         channel(GREEDY).queueDelete("forgotten");

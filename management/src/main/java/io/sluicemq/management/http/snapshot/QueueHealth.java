@@ -60,6 +60,9 @@ public record QueueHealth(Map<List<String>, List<String>> links) {
                 && rates.outRate() > 2 * rates.acknowledgedRate()) {
             problems.add("repeated redeliveries");
         }
+        if (queue.atDiskShare()) {
+            problems.add("disk share reached");
+        }
         return problems;
     }
 }

@@ -17,6 +17,8 @@ export const detailsLink = each => each.kind === 'virtual host' ? link('vhosts',
     : link(PAGES[each.kind], each.vhost, each.address === '' ? 'amq.default' : each.address);
 
 const PROBLEMS = {
+    'disk share reached': 'The queue or its user has used its share of the disk, so its producers wait. Consume, purge or delete the'
+        + ' user’s largest queues, or add disk space.',
     'repeated redeliveries': 'Consumers return messages again and again without acknowledging them. This is typical of a poison message,'
         + ' which holds up the messages behind it. Either pause the queue, move or delete its first message and resume it; or, under Settings,'
         + ' limit the delivery attempts and name a dead-letter queue.',

@@ -15,10 +15,12 @@ import tools.jackson.databind.node.ObjectNode;
         footer = {
             "",
             "Accepts the keys and values of address-settings. Other limits are unchanged.",
+            "A pattern applies in every virtual host.",
             "The values survive restarts; 'sluicemq delete limit' removes them.",
             "",
             "  sluicemq limit orders max-size-bytes=20MiB address-full-policy=block",
-            "  sluicemq limit 'orders.#' max-size-messages=100000"
+            "  sluicemq limit 'orders.#' max-size-messages=100000",
+            "  sluicemq limit orders max-publish-rate=50 max-dispatch-rate=none"
         })
 public final class AddressLimitCommand extends BrokerCommand {
 

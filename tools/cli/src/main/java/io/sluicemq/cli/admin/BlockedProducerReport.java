@@ -112,7 +112,10 @@ final class BlockedProducerReport {
                         || each.client().contains(subject))
                 .toList();
         int blocked = producers.size();
-        String summary = (blocked == 0 ? "no producers" : UnitFormat.count(blocked, "producer")) + " blocked";
+        // An alarm or a rate limit can still block producers, which the other sections report.
+        String summary = blocked == 0
+                ? "no producers blocked by a size limit"
+                : UnitFormat.count(blocked, "producer") + " blocked";
         String where = state.kind().equals("virtual host") ? "" : " in virtual host " + state.virtualHost();
         lines.add(state.kind() + " " + state.address() + where + ": " + summary);
         if (state.kind().equals("queue")) {

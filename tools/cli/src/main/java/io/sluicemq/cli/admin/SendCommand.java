@@ -180,7 +180,8 @@ public final class SendCommand extends BrokerCommand {
             String full = e.status() == TIMEOUT ? monitor.reason() : "";
             throw new RequestFailedException(e.status(), e.getMessage()
                     + (sent == 0 ? "" : " (" + sent + " of " + total + " were sent)")
-                    + (full.isEmpty() ? "" : "; " + full + "; see 'sluicemq why'"));
+                    + (String.valueOf(e.getMessage()).contains(full) ? "" : "; " + full)
+                    + (full.isEmpty() ? "" : "; see 'sluicemq why'"));
         } finally {
             progress.clear();
         }

@@ -116,7 +116,7 @@ class AdminCommandsIT {
                 "      consumer ctag1 of 10.0.0.4:7000 -> 10.0.0.2:5672: 7 unacknowledged, acknowledges 12.5 per second",
                 "    queue audit\\u001b[31m: 97 ready, 3 delayed, 0 unacknowledged, no consumers",
                 "",
-                "exchange news in virtual host /: no producers blocked",
+                "exchange news in virtual host /: no producers blocked by a size limit",
                 "  usage: 2.0 KiB, 10 of 10 messages; policy ring",
                 "  1 message dropped so far");
         assertThat(requests).extracting(each -> each.method() + " " + each.rawPath() + " " + each.query())
@@ -216,10 +216,10 @@ class AdminCommandsIT {
         assertThat(run(new WhyBlockedCommand(), "a")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "queue a in virtual host /: no producers blocked",
+                "queue a in virtual host /: no producers blocked by a size limit",
                 "  usage: 2.0 MiB of 1.0 GiB, 10 messages, memory limit 1.0 MiB and 5 messages; policy page",
                 "",
-                "queue b in virtual host /: no producers blocked",
+                "queue b in virtual host /: no producers blocked by a size limit",
                 "  usage: 2.0 MiB, 1 message; policy page");
     }
 
