@@ -23,8 +23,10 @@ final class BrokerModel {
     static final List<String> QUEUES = List.of("plain", "priority", "ageing", "ring", "overflowing", "refusing",
             "memory", "temporary0", "temporary1", "dead", "circle0", "circle1");
 
-    /** A full disk blocks dead letters, as a full address does. */
+    /** Set until the broker has recovered. A full disk blocks dead letters, as a full address does. */
     boolean diskWasLimited;
+    /** The messages that were sent before the latest such recovery. */
+    private final Set<Long> sentBeforeDiskRecovery = new HashSet<>();
 
     final Map<String, QueueModel> queues = new LinkedHashMap<>();
     private final AddressLimitModel limits;
@@ -520,6 +522,14 @@ final class BrokerModel {
         }
     }
 
+    /** Checks the order of all later messages strictly again. */
+    void onDiskRecovered() {
+        if (diskWasLimited) {
+            queues.values().forEach(queue -> sentBeforeDiskRecovery.addAll(queue.copies.keySet()));
+            diskWasLimited = false;
+        }
+    }
+
     private void checkFound(QueueModel queue, DrainedQueueContents contents, boolean onDisk) {
         Set<Long> seen = new HashSet<>();
         Map<String, Long> last = new HashMap<>();
@@ -539,7 +549,7 @@ final class BrokerModel {
                 continue;
             }
             InvariantViolationError.unless(seen.add(id), "%s is duplicated", copy);
-            if ((limits.isOn() || diskWasLimited) && queue.sendsDeadLetters()
+            if ((limits.isOn() || diskWasLimited || sentBeforeDiskRecovery.contains(id)) && queue.sendsDeadLetters()
                     && (copy.delivered || copy.mayBeExpired(latest()))) {
                 // Messages whose dead-lettering was blocked recover first, in the order in which they left.
                 continue;

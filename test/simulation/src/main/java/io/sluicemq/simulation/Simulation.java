@@ -419,6 +419,7 @@ final class Simulation {
         checker.checkIdleCredit();
         InvariantViolationError.unless(!new EngineInspector(broker.engine).hasDiskLimits(),
                 "a share of the disk still applies although the disk is unlimited");
+        ledger.onDiskRecovered();
         peers.forEach(SimulatedClient::checkWaiting);
         for (PendingCommand each : List.copyOf(open)) {
             InvariantViolationError.unless(each.isBlocked(), "%s has no response and is not blocked; %s", each, broker);

@@ -163,9 +163,26 @@ class FullDiskTest {
         return numbers;
     }
 
-    /** Much more data than the disk's capacity passes through. */
+    /** Much more data than the disk's capacity passes through, and only the consumer frees space. */
     @Test
     void shouldBlockPublishersUntilConsumersFreeSpace() throws Exception {
+        mountSmallDisk();
+        int messages = 3_000;
+        try (BrokerProcess broker = start("0")) {
+            Publisher publisher = new Publisher(broker, 0, messages);
+            assertThat(publisher.awaitBlocked()).contains("disk");
+
+            assertThat(take(broker, messages)).isEqualTo(numbers(0, messages));
+
+            publisher.shouldFinish();
+            publisher.awaitUnblocked();
+            assertThat(broker.stop()).isZero();
+            shouldHaveLoggedNoError();
+        }
+    }
+
+    @Test
+    void shouldBlockOnlyPersistentMessagesWhenAnotherProgramFillsTheDisk() throws Exception {
         String freeLimit = "4MiB";
         mountSmallDisk();
         int messages = 3_000;

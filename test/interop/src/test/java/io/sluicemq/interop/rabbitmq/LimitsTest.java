@@ -79,15 +79,17 @@ class LimitsTest {
     @Spec("0-9-1 connection.start")
     void shouldEnforceConnectionLimits() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker
-                .start(builder -> builder.limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 3))) {
+                .start(builder -> builder.limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 1)
+                        .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofMinutes(10)))) {
             InteropFixture lab = InteropFixture.at(broker);
-            RawAmqp091Client[] waiting = {lab.dial(), lab.dial(), lab.dial()};
-            for (RawAmqp091Client peer : waiting) {
-                peer.send(RawAmqp091Client.HEADER);
-                peer.expect(0, AMQP.Connection.Start.class);
+            RawAmqp091Client[] peers = new RawAmqp091Client[2];
+            for (int i = 0; i < peers.length; i++) {
+                peers[i] = lab.dial();
+                peers[i].readTimeout(60_000); // the second waits until the first counts as idle
+                peers[i].send(RawAmqp091Client.HEADER);
+                peers[i].expect(0, AMQP.Connection.Start.class);
             }
-            assertThat(lab.connect().isOpen()).isTrue();
-            assertThat(waiting[0].readToEnd()).isEmpty();
+            assertThat(peers[0].readToEnd()).isEmpty();
             lab.cleanUp();
         }
     }

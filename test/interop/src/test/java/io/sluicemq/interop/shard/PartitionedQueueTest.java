@@ -444,13 +444,21 @@ class PartitionedQueueTest {
     void shouldDropNoReplyToAQueueAtItsLimit() throws Exception {
         Channel a = shards.channel("a");
         String replies = a.queueDeclare().getQueue();
-        publish(shards.channel("b"), replies, new byte[100_000], 200);
-        eventually(() -> assertThat(a.messageCount(replies)).as("the limit and those in transit").isBetween(10L, 95L));
+        String other = a.queueDeclare().getQueue();
+        Channel b = shards.channel("b");
+        publish(b, replies, new byte[100_000], 50);
+        publish(b, other, new byte[1], 1);
+        eventually(() -> assertThat(a.messageCount(other)).as("behind the replies to the full queue").isOne());
+        publish(b, replies, new byte[100_000], 150);
+        eventually(() -> assertThat(a.messageCount(replies)).isGreaterThanOrEqualTo(10));
 
         AtomicInteger received = new AtomicInteger();
         a.basicConsume(replies, true, (_, _) -> received.incrementAndGet(), _ -> {});
 
         eventually(() -> assertThat(received).hasValue(200));
+        assertThat(shards.broker("a").addressStates()).filteredOn(each -> each.address().equals(replies))
+                .singleElement().satisfies(queue -> assertThat(queue.peakBytes())
+                        .as("the limit, and 8 MiB in transit").isBetween(1_000_000L, 1_200_000L + (8 << 20)));
     }
 
     private static void assertRefused(String feature, ThrowingCallable operation) {
