@@ -103,9 +103,9 @@ groups:
         annotations:
           summary: "A memory or disk alarm blocks producers on {{ $labels.instance }}"
           runbook: >-
-            /health/ready and /api/overview show which alarm is active. Memory: let consumers catch up, raise
-            message-memory, or look for messages that cannot be paged out. Disk: free space, raise storage.max-size or
-            lower storage.disk-free-limit. Consumers keep running, and producers resume automatically.
+            Run `sluicemq why` to see the alarm and its largest holders. Memory: let consumers catch up, raise
+            message-memory, or look for messages that cannot be paged out. Disk: consume or purge those queues, free
+            space or raise storage.max-size. Consumers keep running, and producers resume automatically.
       - alert: SluiceMQDiskLow
         expr: sluicemq_disk_free_bytes < 3 * sluicemq_disk_free_limit_bytes
         for: 5m

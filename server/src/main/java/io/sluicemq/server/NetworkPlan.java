@@ -6,7 +6,7 @@ import io.sluicemq.server.data.DirectMemoryPlan;
 import io.sluicemq.transport.SocketBudget;
 import java.lang.management.ManagementFactory;
 
-/** What remains for connections of the process's descriptors and direct memory, after the broker's own needs. */
+/** The file descriptors and direct memory that remain for connections after the broker's own needs. */
 record NetworkPlan(SocketBudget.Limits sockets, int httpConnections) {
 
     /** For the journal's readers and writers, the admin socket, identity providers and files that are open briefly. */

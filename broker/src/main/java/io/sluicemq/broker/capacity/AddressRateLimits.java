@@ -16,7 +16,7 @@ public final class AddressRateLimits {
     private static final int MAX_ADDRESSES = 16_384;
     private static final int CACHE_SLOTS = 1024;
 
-    /** What a name denotes. A {@link CapacityAccount.Kind#QUEUE} is an anycast address here. */
+    /** The subject of a limit. A {@link CapacityAccount.Kind#QUEUE} is an anycast address here. */
     private static final CapacityAccount.Kind[] KINDS = CapacityAccount.Kind.values();
 
     private record Entry(String key, PublishRateLimit limit) {}

@@ -68,7 +68,7 @@ public final class InputBudget {
 
         final Share share;
         long bytes;
-        /** What the ledger knows of {@link #bytes}. It is updated in steps, because input changes with every message. */
+        /** The ledger's copy of {@link #bytes}. It is updated in steps, because input changes with every message. */
         long chargedBytes;
         int accounts;
         int turns;

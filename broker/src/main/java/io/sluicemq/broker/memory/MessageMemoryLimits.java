@@ -94,7 +94,7 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     // ---- memory that paging cannot free
 
-    /** What all large transactions cannot page out. */
+    /** The limit on the memory that all large transactions together cannot page out. */
     long unpageableTransactionBytes() {
         return budgetBytes / 2;
     }

@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.base.SnapshotRef;
 
-/** What a queue has in the journal, and whether it may add more. The queue's loop writes it, and any loop may read it. */
+/** A queue's use of the journal, and whether it may add more. The queue's loop writes it, and any loop may read it. */
 public final class QueueDiskState {
 
     private static final int PERSISTENT = 1;

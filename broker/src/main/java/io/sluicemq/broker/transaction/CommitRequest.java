@@ -191,7 +191,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
                 && (!here.alarms.hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
     }
 
-    /** An operator's move is a way out of an overload, so it is not limited. */
+    /** An operator's move can relieve an overload, so it is not limited. */
     @Override
     protected void addMessagesTo(RatePermit rates) {
         if (!transaction.session.isAdmin()) {

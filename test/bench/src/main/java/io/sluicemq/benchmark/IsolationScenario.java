@@ -2,7 +2,7 @@ package io.sluicemq.benchmark;
 
 import java.util.Locale;
 
-/** What runs beside the bystander, in the order of execution. The last scenario leaves the disk full. */
+/** The loads that run beside the bystander, in the order of execution. The last scenario leaves the disk full. */
 enum IsolationScenario {
     ALONE("Alone", "none"),
     RECONNECT_STORM("Reconnect storm", "%,d logins/s"),

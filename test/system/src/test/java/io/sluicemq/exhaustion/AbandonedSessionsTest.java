@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** What an MQTT user leaves behind is charged to that user, also after a restart. */
+/** Abandoned MQTT sessions and retained topics are charged to their user, also after a restart. */
 class AbandonedSessionsTest {
 
     private static final String SMALL = "limits: {topology-memory: 1MiB}";

@@ -37,7 +37,7 @@ final class ChannelDeliveryLimiter {
         }
     }
 
-    /** What decides whether the consumers are paused. */
+    /** The state that decides whether the consumers are paused. */
     private enum PauseState {
         OPEN, FULL, STOPPED, CLIENT_BUFFER_FULL
     }

@@ -1,6 +1,6 @@
 package io.sluicemq.simulation.feature;
 
-/** What the runs count, to show that they exercise each feature. */
+/** The events that the runs count, to show that they exercise each feature. */
 enum FeatureEvent {
     CRASHES,
     MESSAGES_EXPORTED,
