@@ -99,7 +99,8 @@ class WillTest extends MqttFixture {
         broker.advance(Duration.ofSeconds(2));
 
         assertThat(device.receive()).containsExactly("PUBACK 00");
-        assertThat(connect("slow").receiveAll()).endsWith("block=gone", "block=online");
+        assertThat(new MqttWireClient(broker).call(MqttWireClient.connectPacket("slow")))
+                .endsWith("block=gone", "block=online");
         assertThat(retained("block")).containsExactly("retained block=online");
     }
 
