@@ -46,7 +46,8 @@ final class AdminViewMapper {
         return new QueueDescriptor(
                 virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
                 proxy.ownership().kind(), proxy.ownership().user(),
-                queue.owner() instanceof ServerSession session ? session.clientId() : "", userIdOf(queue.owner()), proxy.isShared());
+                queue.owner() instanceof ServerSession session ? session.clientId() : "", userIdOf(queue.owner()),
+                proxy.isShared());
     }
 
     private static String userIdOf(@Nullable ConnectionIdentity connection) {

@@ -31,7 +31,8 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
     private @Nullable Runnable done;
 
     /** @param done runs once, when the will is enqueued, deferred or dropped */
-    public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId, Runnable done) {
+    public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId,
+            Runnable done) {
         super(host.home().loop);
         session = registry.openDetached(new SessionSpec(host.name(), user, "will", "MQTT", "", clientId, false, this),
                 host);

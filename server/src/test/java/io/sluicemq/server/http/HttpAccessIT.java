@@ -305,13 +305,15 @@ class HttpAccessIT {
                 Connection other = connect("ann", "secret", "confidential")) {
             Connection own = connect("tenant", "own", "mine");
             Channel foreign = other.createChannel();
-            foreign.basicConsume(foreign.queueDeclare("ann", false, true, false, null).getQueue(), (_, _) -> {}, _ -> {});
+            foreign.basicConsume(foreign.queueDeclare("ann", false, true, false, null).getQueue(), (_, _) -> {},
+                    _ -> {});
             Channel channel = own.createChannel();
             String queue = channel.queueDeclare().getQueue();
             channel.basicConsume(queue, (_, _) -> {}, _ -> {});
             assertThat(http.get("/api/consumers").http().body()).contains("mine", "confidential");
             assertThat(tenant.get("/api/consumers").http().body()).contains("mine");
-            assertThat(tenant.get("/api/queues/shop/" + HttpTestClient.encoded(queue)).json().path("owner").asString()).contains("mine");
+            assertThat(tenant.get("/api/queues/shop/" + HttpTestClient.encoded(queue)).json().path("owner").asString())
+                    .contains("mine");
             assertThat(tenant.get("/api/queues/shop/ann").json().path("consumers").asInt()).isOne();
             assertThat(tenant.delete("/api/queues/shop/ann/contents").http().body()).doesNotContain("confidential");
             String name = await().until(() -> http.get("/api/connections/username/ann").json(), all -> !all.isEmpty())

@@ -269,7 +269,8 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
     private ApiResponse consumers(ApiRequest call, List<String> hosts) {
         List<ConsumerView> all = call.await(broker.consumers(
                 hosts.stream().flatMap(each -> broker.queues(each).stream()).toList()));
-        return CONSUMERS.respond(call, all.stream().filter(each -> showsConnectionsOf(call, each.userId())).toList(), ConnectionHttpRoutes::json);
+        return CONSUMERS.respond(call, all.stream().filter(each -> showsConnectionsOf(call, each.userId())).toList(),
+                ConnectionHttpRoutes::json);
     }
 
     public static ObjectNode json(ConsumerView consumer) {

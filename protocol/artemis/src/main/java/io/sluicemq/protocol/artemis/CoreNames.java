@@ -169,7 +169,8 @@ final class CoreNames {
     @Nullable
     BrokerError join(String queue) {
         if (!jms && addresses.isOtherUsersSubscription(queue) && !joined.contains(queue)) {
-            if (session.connectionMemory().reserve(JOINED_ENTRY_BYTES + 2L * queue.length()) instanceof BrokerError error) {
+            if (session.connectionMemory()
+                    .reserve(JOINED_ENTRY_BYTES + 2L * queue.length()) instanceof BrokerError error) {
                 return error;
             }
             joined.add(queue);
