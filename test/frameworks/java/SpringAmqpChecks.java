@@ -62,7 +62,7 @@ final class SpringAmqpChecks {
         check("confirms, returns and nacks", this::confirms);
         check("request/reply: direct reply-to, temporary queue, asynchronous", this::requestReply);
         check("dead-lettering of rejected and expired messages", this::deadLettering);
-        check("four threads send beside one whose queue is full", this::fullQueue);
+        check("four threads send beside two whose queue is full", this::fullQueue);
         connections.destroy();
     }
 
@@ -240,8 +240,8 @@ final class SpringAmqpChecks {
         declare(QueueBuilder.durable("pool.free"));
         var pooling = new CachingConnectionFactory(broker.getHost(), broker.getPort());
         var shared = new RabbitTemplate(pooling);
-        for (int thread = 0; thread < 5; thread++) {
-            String queue = thread == 0 ? "pool.full" : "pool.free";
+        for (int thread = 0; thread < 6; thread++) {
+            String queue = thread < 2 ? "pool.full" : "pool.free";
             Thread.ofPlatform().daemon().start(() -> {
                 for (int i = 0; i < 2_000; i++) {
                     shared.convertAndSend(queue, new byte[1_000]);
@@ -253,7 +253,7 @@ final class SpringAmqpChecks {
         BlockingQueue<Message> received = new LinkedBlockingQueue<>();
         var container = new DirectMessageListenerContainer(connections);
         listen(container, "pool.full", received::add);
-        await().until(() -> received.size() == 2_000);
+        await().until(() -> received.size() == 4_000);
         container.destroy();
         pooling.destroy();
     }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Threads share the channels of one connection, as with Spring's {@code RabbitTemplate}, and one of them is blocked. */
+/** Threads share the channels of one connection, as with Spring's {@code RabbitTemplate}, and some of them are blocked. */
 @Timeout(120)
 class ChannelPoolTest {
     private static final int MESSAGES = 500;
@@ -62,7 +62,7 @@ class ChannelPoolTest {
         String free = lab.queue();
         send(free, 1).get();
         for (int round = 0; round < 2; round++) {
-            for (Future<?> thread : Stream.of(blocked, free, free, free, free).map(each -> send(each, MESSAGES))
+            for (Future<?> thread : Stream.of(blocked, blocked, free, free, free, free).map(each -> send(each, MESSAGES))
                     .toList()) {
                 thread.get();
             }
@@ -78,7 +78,7 @@ class ChannelPoolTest {
         assertOthersContinue();
 
         lab.limit();
-        InteropFixture.until("no message is lost", () -> lab.depth(blocked) == 2 * MESSAGES);
+        InteropFixture.until("no message is lost", () -> lab.depth(blocked) == 4 * MESSAGES);
     }
 
     @Test

@@ -1,7 +1,14 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,11 +16,21 @@ import org.jspecify.annotations.Nullable;
  * stopped channel to any thread, which then cannot send to its own destination either.
  *
  * <p>A connection with one destination has no such thread. On any other, channels stay active until the allowance for
- * blocked publishes ends. Then only one of the channels that have several destinations is stopped. If blocked publishes
- * keep arriving, the pool has given that channel to another thread, and the stop moves on.
+ * blocked publishes ends. Then a survey finds the blocked threads. It stops all channels, so that each thread waits with one
+ * and the pool is empty. It resumes one at a time until its first publish, which shows where that thread sends. Finally it
+ * resumes the channels whose publish was not blocked.
  */
 @LoopOwned
 final class ChannelStopPolicy {
+    /** The time for a thread to take its stopped channel from the pool again. */
+    private static final long SETTLE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** A resumed channel that stays silent for this time has no thread. */
+    private static final long PROBE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
+    /** A survey delays every thread, so it is repeated only after this many blocked publishes on active channels. */
+    private static final int MAX_MISSED_PUBLISHES = 64;
+
 
     /** Finds out whether messages go to more than one destination. */
     static final class Destinations {
@@ -32,21 +49,29 @@ final class ChannelStopPolicy {
     }
 
     private final Destinations destinations = new Destinations();
+    private final Loop loop;
+    private final Set<ParkingProducer> blocked;
     private final Runnable onChanged;
 
     /** The parked bytes at the end of the allowance; 0 before, and once half of them have been admitted. */
     private long exhaustedAtBytes;
 
-    private @Nullable ParkingProducer chosen;
-    private int missedPublishes;
+    /** The latest survey since the end of the allowance. */
+    private @Nullable Survey survey;
 
-    /** @param onChanged must apply {@link #mayStop} to all blocked channels */
-    ChannelStopPolicy(Runnable onChanged) {
+    /**
+     * @param blocked a view of the channels that have parked publishes
+     * @param onChanged must apply {@link #mayStop} to all of them
+     */
+    ChannelStopPolicy(Loop loop, Set<ParkingProducer> blocked, Runnable onChanged) {
+        this.loop = loop;
+        this.blocked = blocked;
         this.onChanged = onChanged;
     }
 
     boolean mayStop(ParkingProducer channel) {
-        return !destinations.several || (exhaustedAtBytes > 0 && (channel == chosen || !channel.destinations.several));
+        return !destinations.several || (exhaustedAtBytes > 0 && !channel.destinations.several)
+                || (survey != null && survey.stopped.contains(channel) && channel != survey.probed);
     }
 
     void onPublish(ParkingProducer channel, Message message) {
@@ -68,25 +93,89 @@ final class ChannelStopPolicy {
         }
     }
 
-    /** @param blockedChannels an estimate of the publishes after which a pool has handed out each of its channels */
-    void onParked(ParkingProducer channel, long parkedBytes, boolean allowanceEnded, int blockedChannels) {
+    void onParked(ParkingProducer channel, long parkedBytes, boolean allowanceEnded) {
         if (exhaustedAtBytes == 0 && allowanceEnded) {
             exhaustedAtBytes = parkedBytes;
         }
-        if (exhaustedAtBytes > 0 && channel.destinations.several && channel != chosen
-                && (chosen == null || !chosen.isOpen()
-                        || (chosen.isFlowConfirmed() && ++missedPublishes > blockedChannels))) {
-            chosen = channel;
-            missedPublishes = 0;
+        if (exhaustedAtBytes > 0 && channel.destinations.several && (survey == null || survey.countMissed(channel))) {
+            endSurvey();
+            survey = new Survey();
             onChanged.run();
+            onFlowSettled();
+        }
+    }
+
+    void afterPublish(ParkingProducer channel, boolean parked) {
+        if (survey != null && channel == survey.probed) {
+            survey.endProbe(parked);
+        }
+    }
+
+    /** Call when a channel has confirmed a stop or a resumption, or has closed. */
+    void onFlowSettled() {
+        if (survey != null) {
+            survey.scheduleStep();
+        }
+    }
+
+    void endSurvey() {
+        if (survey != null) {
+            survey.timer.cancel();
+            survey = null;
         }
     }
 
     void onUnparked(long parkedBytes) {
         if (exhaustedAtBytes > 0 && parkedBytes <= exhaustedAtBytes / 2) {
             exhaustedAtBytes = 0;
-            chosen = null;
+            endSurvey();
             onChanged.run();
+        }
+    }
+
+    private final class Survey {
+        final Queue<ParkingProducer> remaining =
+                new ArrayDeque<>(blocked.stream().filter(each -> each.isOpen() && each.destinations.several).toList());
+        final Set<ParkingProducer> stopped = new HashSet<>(remaining);
+        final Set<ParkingProducer> withBlockedThread = new HashSet<>();
+        @Nullable
+        ParkingProducer probed;
+        Loop.Timer timer = () -> {};
+        boolean complete;
+        int missedPublishes;
+
+        /** Counts a blocked publish, and returns whether it calls for a new survey. */
+        boolean countMissed(ParkingProducer channel) {
+            return !stopped.contains(channel) && (!complete || ++missedPublishes > MAX_MISSED_PUBLISHES);
+        }
+
+        /** Publishes are in flight until the client has confirmed every stop. */
+        void scheduleStep() {
+            timer.cancel();
+            if (!complete && stopped.stream().allMatch(each -> each.isFlowConfirmed() || !each.isOpen())) {
+                timer = probed == null
+                        ? loop.schedule(SETTLE_NANOS, this::probeNext)
+                        : loop.scheduleTimeout(PROBE_NANOS, () -> endProbe(false));
+            }
+        }
+
+        private void probeNext() {
+            probed = remaining.poll();
+            if (probed == null) {
+                complete = true;
+                stopped.retainAll(withBlockedThread);
+            }
+            onChanged.run();
+            scheduleStep();
+        }
+
+        void endProbe(boolean parked) {
+            if (parked) {
+                withBlockedThread.add(Objects.requireNonNull(probed));
+            }
+            probed = null;
+            onChanged.run();
+            scheduleStep();
         }
     }
 }

@@ -70,7 +70,7 @@ public final class ParkedPublishLimiter {
     /** The producers with parked publishes. */
     private final Set<ParkingProducer> producers = new LinkedHashSet<>(0);
 
-    final ChannelStopPolicy stops = new ChannelStopPolicy(this::updateFlows);
+    final ChannelStopPolicy stops;
 
     private long bytes;
     /** Whether more than half of the soft limit is used. */
@@ -96,6 +96,7 @@ public final class ParkedPublishLimiter {
     ParkedPublishLimiter(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
         this.pauses = pauses;
+        this.stops = new ChannelStopPolicy(connection.loop(), producers, this::updateFlows);
     }
 
     public boolean isEmpty() {
@@ -194,7 +195,7 @@ public final class ParkedPublishLimiter {
         full = bytes >= limit;
         if (producer.mayBePooled()) {
             boolean allowanceEnded = bytes > limit / 2 || connection.session().producers().isDiskAllowanceLow();
-            stops.onParked(producer, bytes, allowanceEnded, producers.size());
+            stops.onParked(producer, bytes, allowanceEnded);
         }
         if (!nearLimit && bytes > limit / 2) {
             nearLimit = true;
@@ -400,6 +401,7 @@ public final class ParkedPublishLimiter {
     /** Stops tracking when the connection closes; the broker drops the parked publishes. */
     void end() {
         ended = true;
+        stops.endSurvey();
         cancelSlice();
     }
 }

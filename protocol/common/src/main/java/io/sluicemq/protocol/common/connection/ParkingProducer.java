@@ -103,6 +103,7 @@ public abstract class ParkingProducer extends Producer {
     /** Call when the client responds to an {@link #onFlowChanged}. */
     public final void onFlowConfirmed() {
         unconfirmedFlowChanges = Math.max(0, unconfirmedFlowChanges - 1);
+        connection.parkedPublishes().stops.onFlowSettled();
     }
 
     final boolean isFlowConfirmed() {
@@ -148,6 +149,7 @@ public abstract class ParkingProducer extends Producer {
             connection.parkedPublishes().onOvertaken();
             connection.parkedPublishes().stops.onOvertaken(this);
         }
+        connection.parkedPublishes().stops.afterPublish(this, latestParked);
         return result;
     }
 
@@ -272,5 +274,6 @@ public abstract class ParkingProducer extends Producer {
     /** Call when the producer's channel closes. Its parked publishes stay parked. */
     public final void release() {
         cancelStopTimer();
+        connection.parkedPublishes().stops.onFlowSettled();
     }
 }
