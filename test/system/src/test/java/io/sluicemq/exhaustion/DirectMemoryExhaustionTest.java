@@ -47,7 +47,7 @@ class DirectMemoryExhaustionTest {
     private static void assertStalledSubscribersFit(int directMebibytes, int count, int messageBytes) throws Exception {
         try (ExhaustedBroker broker = start(directMebibytes)) {
             try (StalledSockets stalled = new StalledSockets()) {
-                subscribe(broker, stalled, count);
+                subscribe(broker.port(), stalled, count);
                 publishAndReceive(broker, messageBytes);
 
                 broker.assertIsolated(Resource.DIRECT_MEMORY, "user 'greedy'");
@@ -62,7 +62,7 @@ class DirectMemoryExhaustionTest {
     void shouldCloseStalledSubscribersIfOneMessageForEachDoesNotFit() throws Exception {
         try (ExhaustedBroker broker = start(32)) {
             try (StalledSockets stalled = new StalledSockets()) {
-                subscribe(broker, stalled, 300);
+                subscribe(broker.port(), stalled, 300);
                 publishAndReceive(broker, 120_000);
 
                 broker.assertServed(ExhaustedBroker.BYSTANDER, "/");
@@ -81,7 +81,7 @@ class DirectMemoryExhaustionTest {
     }
 
     /** Alternates between MQTT and STOMP, and between TCP and WebSocket. */
-    private static void subscribe(ExhaustedBroker broker, StalledSockets stalled, int count) throws IOException {
+    static void subscribe(int port, StalledSockets stalled, int count) throws IOException {
         for (int i = 0; i < count; i++) {
             boolean mqtt = i % 2 == 0;
             String request = mqtt
@@ -89,7 +89,7 @@ class DirectMemoryExhaustionTest {
                             + packet(0x82, 1, "news", (byte) 0)
                     : "CONNECT\nlogin:greedy\npasscode:greedy\n\n\0SUBSCRIBE\ndestination:/topic/news\nreceipt:1\n\n\0";
             StalledSockets.readThrough(
-                    stalled.open(broker.port(), i % 4 < 2 ? request : StalledSockets.inWebSocket(request)),
+                    stalled.open(port, i % 4 < 2 ? request : StalledSockets.inWebSocket(request)),
                     mqtt ? packet(0x90, 1, (byte) 0) : "RECEIPT");
         }
     }
@@ -99,7 +99,7 @@ class DirectMemoryExhaustionTest {
     }
 
     /** Sends more than the kernel and the broker buffer for one subscriber. */
-    private static void publishAndReceive(ExhaustedBroker broker, int messageBytes) throws IOException {
+    static void publishAndReceive(ExhaustedBroker broker, int messageBytes) throws IOException {
         try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT);
                 RawMqttClient healthy = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
             publisher.connect("publisher", true, "", null, "guest", "guest");

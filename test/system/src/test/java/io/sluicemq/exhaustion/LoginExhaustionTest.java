@@ -15,11 +15,14 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.SocketException;
 import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -32,20 +35,22 @@ class LoginExhaustionTest {
     /** The throttle would end the flood after 20 hashes, which is before the checks. */
     private static final String NO_THROTTLE = "limits: {max-login-failures: 1000000}\n";
 
-    @ParameterizedTest
-    @ValueSource(ints = {14_000, 1})
+    @Test
     @Exhausts(resource = Resource.PASSWORD_HASHING, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
-    void shouldHashThePasswordsOfOtherUsers(int passwordBytes) throws Exception {
+    void shouldHashThePasswordsOfOtherUsers() throws Exception {
         String hash = HashedPassword.ofConfigured("hashed").exported().replace("scram:", "");
         try (ExhaustedBroker broker = ExhaustedBroker.start(BrokerProcess.probed(128).temporaryData(), """
                   - {name: hashed, hashing-algorithm: scram, password-hash: '%s'}
                   - {name: flood, hashing-algorithm: scram, password-hash: '%s'}
                 """.formatted(hash, hash.replace("4096:", "100000:")) + NO_THROTTLE)) {
-            duringFlood(broker, passwordBytes, () -> {
+            for (int passwordBytes : new int[] {14_000, 1}) {
+                ExhaustedBroker.eventually().until(() -> broker.usage(Resource.PASSWORD_HASHING).used() == 0);
+                duringFlood(broker, passwordBytes, () -> {
                 broker.assertIsolated(Resource.PASSWORD_HASHING, "user 'flood' at source address '127.0.0.1'");
                 broker.assertServed("hashed", "/");
             });
             broker.assertRecovered(Resource.PASSWORD_HASHING);
+            }
         }
     }
 
@@ -76,20 +81,22 @@ class LoginExhaustionTest {
         void run() throws Exception;
     }
 
-    /** The client does not wait for its results, and its logins keep their places. Eight share each hash. */
+    /** The client does not wait for its results, and its logins keep their places. Thirty-two share each hash. */
     private static void duringFlood(ExhaustedBroker broker, int passwordBytes, Checks checks) throws Exception {
-        AtomicBoolean flooding = new AtomicBoolean(true);
+        CountDownLatch done = new CountDownLatch(1);
         try (ExecutorService thread = Executors.newSingleThreadExecutor()) {
             Future<?> flood = thread.submit(() -> {
-                for (int i = 0; flooding.get(); i++) {
-                    logIn(broker, "x".repeat(passwordBytes) + i / 8, Duration.ofMillis(1));
+                int pauseMillis = 0;
+                for (int i = 0; !done.await(pauseMillis, TimeUnit.MILLISECONDS); i++) {
+                    // Only a full queue responds at once, and further logins would just take CPU time from the checks.
+                    pauseMillis = logIn(broker, "x".repeat(passwordBytes) + i / 32, Duration.ofMillis(1)) == null ? 0 : 20;
                 }
                 return null;
             });
             try {
                 checks.run();
             } finally {
-                flooding.set(false);
+                done.countDown();
             }
             flood.get();
         }

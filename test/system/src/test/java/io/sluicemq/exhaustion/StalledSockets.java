@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
+import javax.net.ssl.SSLContext;
 
 /** Sockets that send a few bytes and then neither read nor write. Strings have one character per byte. */
 final class StalledSockets implements AutoCloseable {
@@ -17,14 +18,27 @@ final class StalledSockets implements AutoCloseable {
 
     private final List<Socket> sockets = new ArrayList<>();
 
+    private final SSLContext tls;
+
+    StalledSockets() {
+        this(null);
+    }
+
+    /** @param tls null for plain TCP */
+    StalledSockets(SSLContext tls) {
+        this.tls = tls;
+    }
+
     Socket open(int port, String bytes) throws IOException {
         Socket socket = new Socket();
         sockets.add(socket);
         socket.setReceiveBufferSize(2048);
         socket.setSoTimeout((int) ExhaustedBroker.TIMEOUT.toMillis());
         socket.connect(new InetSocketAddress("127.0.0.1", port));
-        socket.getOutputStream().write(bytes.getBytes(ISO_8859_1));
-        return socket;
+        socket.setTcpNoDelay(true);
+        Socket layered = tls == null ? socket : tls.getSocketFactory().createSocket(socket, "localhost", port, true);
+        layered.getOutputStream().write(bytes.getBytes(ISO_8859_1));
+        return layered;
     }
 
     /** Returns an upgrade request and one frame with a mask of zero. */
