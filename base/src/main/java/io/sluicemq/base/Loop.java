@@ -49,6 +49,11 @@ public interface Loop {
     /** Wall-clock time in milliseconds since 1970-01-01 UTC. It can jump; see {@link SteadyClock}. */
     long currentTimeMillis();
 
+    /** Returns a scheduler for the time of connections. A loop with sockets returns the one that measures their handshakes. */
+    default LoopTimeScheduler timeScheduler() {
+        return new LoopTimeScheduler(this);
+    }
+
     /** Throws {@link IllegalStateException} unless the caller runs on this loop. */
     default void assertCurrent() {
         if (!isCurrent()) {

@@ -35,6 +35,7 @@ public final class LoopTimeScheduler {
     private static final int MIN_REPORTED_YIELDS = 8;
 
     private static final int MAX_REPORTED_USERS = 16;
+    private static final int MAX_CLOSED_ACCOUNTS = 256;
 
     /** @param users the largest, with their nanoseconds per second */
     private record Period(long endNanos, long usedNanos, long yields, List<HolderUsage> users) {}
@@ -46,29 +47,33 @@ public final class LoopTimeScheduler {
     private long sinceNanos;
     private long yields;
 
+    /** The accounts that have connections. The others remain until the period ends, so that reconnecting hides no usage. */
+    private int openAccounts;
+
     public LoopTimeScheduler(Loop loop) {
         this.loop = loop;
         this.period = new SnapshotRef<>(new Period(loop.nanoTime(), 0, 0, List.of()));
     }
 
-    /** Returns the meter for a new connection of a user, which the caller closes. */
+    /** Returns the meter for a new connection of a user or source address, which the caller closes. */
     public Meter open(Holder user) {
         Account account = accounts.computeIfAbsent(user, Account::new);
-        account.connections++;
+        if (account.connections++ == 0) {
+            openAccounts++;
+        }
         return new Meter(account);
     }
 
     /** Returns the user that has used the most time recently, or null if the loop has no connections. */
     public @Nullable Holder largestHolder() {
-        List<HolderUsage> recent = recentPeriod().users;
-        return recent.isEmpty()
-                ? accounts.values().stream().max(Comparator.comparingLong(each -> each.periodNanos))
-                        .map(each -> each.user).orElse(null)
-                : recent.getFirst().holder();
+        Stream<Holder> current = accounts.values().stream()
+                .sorted(Comparator.comparingLong(each -> -each.periodNanos)).map(each -> each.user);
+        return Stream.concat(recentPeriod().users.stream().map(HolderUsage::holder), current)
+                .filter(each -> each.kind() != Holder.Kind.SOURCE_ADDRESS).findFirst().orElse(null);
     }
 
     private long quantumNanos() {
-        return accounts.size() > 1 ? QUANTUM_NANOS : LONE_QUANTUM_NANOS;
+        return openAccounts > 1 ? QUANTUM_NANOS : LONE_QUANTUM_NANOS;
     }
 
     private void switchTo(@Nullable Meter next) {
@@ -90,12 +95,13 @@ public final class LoopTimeScheduler {
             long used = (long) (account.periodNanos * scale);
             if (used > 0) {
                 boolean limited =
-                        accounts.size() > 1 && account.periodYields >= MIN_REPORTED_YIELDS && used > PERIOD_NANOS / 4;
+                        openAccounts > Math.min(1, account.connections) && account.periodYields >= MIN_REPORTED_YIELDS && used > PERIOD_NANOS / 4;
                 users.add(new HolderUsage(account.user, used, used, limited));
             }
             account.periodNanos = 0;
             account.periodYields = 0;
         }
+        accounts.values().removeIf(each -> each.connections == 0);
         period.publish(new Period(now, users.stream().mapToLong(HolderUsage::used).sum(), yields,
                 largestFirst(users.stream()).limit(MAX_REPORTED_USERS).toList()));
     }
@@ -241,7 +247,10 @@ public final class LoopTimeScheduler {
         /** Call once. */
         public void close() {
             if (--account.connections == 0) {
-                accounts.remove(account.user);
+                openAccounts--;
+                if (accounts.size() - openAccounts > MAX_CLOSED_ACCOUNTS) {
+                    accounts.remove(account.user);
+                }
             }
         }
     }

@@ -22,7 +22,6 @@ import java.util.HexFormat;
 record LoginAttempt(String source, boolean loopback, String user, long fingerprint, int bytes) {
 
     private static final byte[] KEY = DecoyScramKeyGenerator.newSecret();
-    private static final int IPV6_PREFIX_BYTES = 8;
 
     /** @param context whatever else decides the outcome, such as the mechanism that parses the credentials */
     static LoginAttempt of(Peer peer, String user, byte[] credentials, String context) {
@@ -48,17 +47,6 @@ record LoginAttempt(String source, boolean loopback, String user, long fingerpri
     private static String source(Peer peer) {
         String address = peer.address();
         int port = address.lastIndexOf(':');
-        String host = port < 0 ? address : address.substring(0, port);
-        if (!host.startsWith("[")) {
-            return host;
-        }
-        try {
-            byte[] bytes = InetAddress.ofLiteral(host.substring(1, host.length() - 1)).getAddress();
-            return bytes.length == 4
-                    ? host
-                    : HexFormat.of().formatHex(bytes, 0, IPV6_PREFIX_BYTES).replaceAll("....", "$0:") + ":/64";
-        } catch (IllegalArgumentException e) {
-            return host; // tests use addresses that are not IP literals
-        }
+        return Holder.sourceAddress(port < 0 ? address : address.substring(0, port));
     }
 }

@@ -6,6 +6,7 @@ import io.netty.handler.codec.haproxy.HAProxyProxiedProtocol;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.NetUtil;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.base.resource.Holder;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 
@@ -22,10 +23,10 @@ record ConnectionOrigin(String name, Authenticator.Peer peer) {
                 address, SocketAddressFormatter.isLoopback(channel.remoteAddress()), null, clients.login()));
     }
 
-    /** Returns the client's address without its port. */
+    /** Returns the client's {@linkplain Holder#sourceAddress source address}. */
     String host() {
         int colon = peer.address().lastIndexOf(':');
-        return colon < 0 ? peer.address() : peer.address().substring(0, colon);
+        return Holder.sourceAddress(colon < 0 ? peer.address() : peer.address().substring(0, colon));
     }
 
     /** For a connection that this broker opened. */

@@ -44,7 +44,7 @@ public record ListenerOptions(
         return new ListenerOptions(
                 host,
                 port,
-                1024,
+                4096,
                 100_000,
                 Duration.ofSeconds(10),
                 Duration.ofSeconds(2),

@@ -79,14 +79,15 @@ public final class ListenerService {
             accepted.pipeline().addLast(new HAProxyMessageDecoder(MAX_PROXY_EXTENSION_BYTES));
         }
         MeteredTlsHandler handler = tls == null ? null : tls.handler(loops.allocator());
-        if (handler != null) {
-            accepted.pipeline().addLast(handler);
-        }
         NettyConnection connection = new NettyConnection(
                 loop, loop.coalescer(), loop.unflushed(), account, accepted, handler, protocols, options, connections,
                 loop.failures());
         if (relayed) {
             connection.expectRelayHeader();
+        }
+        accepted.pipeline().addLast(new HandshakeInputHandler(loop, connection, handler != null));
+        if (handler != null) {
+            accepted.pipeline().addLast(handler);
         }
         accepted.pipeline().addLast(connection);
         loop.eventLoop().register(accepted).addListener(registered -> {

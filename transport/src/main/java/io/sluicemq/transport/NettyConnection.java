@@ -89,6 +89,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean delivering;
     private boolean redeliveryDue;
     private boolean paused;
+    private boolean awaitsTurn;
     private boolean outputBlocked;
     private boolean inputEnded;
     /** Whether the engine processes the remaining input of a peer that has closed the socket, and then closes. */
@@ -111,6 +112,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private long receivedBytes;
     private long sentBytes;
     private @Nullable String failure;
+    private boolean socketFailed;
+    private Runnable onHandshakeEnd = () -> {};
     private boolean authenticated;
     private boolean closing;
     private boolean finishing;
@@ -270,9 +273,16 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         loop.assertCurrent();
         if (paused) {
             paused = false;
-            account.onPaused(false);
+            account.onPaused(awaitsTurn);
             redeliver();
         }
+    }
+
+    /** Stops reading while the {@link HandshakeInputHandler} holds input. */
+    void setAwaitsTurn(boolean waiting) {
+        awaitsTurn = waiting;
+        account.onPaused(paused || waiting);
+        adjustReading();
     }
 
     /** Delivers retained input in a later task, then resumes reading. The end of the input waits for that task too. */
@@ -299,8 +309,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
+    private boolean wantsInput() {
+        return !paused && !awaitsTurn && !outputBlocked && !redeliveryDue || closing;
+    }
+
     private void adjustReading() {
-        boolean wanted = !paused && !outputBlocked && !redeliveryDue || closing;
+        boolean wanted = wantsInput();
         if (registering || inputEnded || !channel.isOpen() || channel.config().isAutoRead() == wanted) {
             return;
         }
@@ -325,7 +339,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         channel.deregister().addListener(out -> {
             registering = false;
             if (channel.isOpen()) {
-                channel.config().setAutoRead(!paused && !outputBlocked && !redeliveryDue || closing);
+                channel.config().setAutoRead(wantsInput());
                 home.register(channel);
             } else {
                 // Netty does not fire channelInactive for a channel that closes while unregistered.
@@ -547,17 +561,20 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         account.onHandshakeStep();
         int heldBytes = bytes.capacity() + PENDING_WRITE_BYTES;
         transferring = true;
-        ChannelFuture write = requireNonNull(context).writeAndFlush(bytes, channel.voidPromise().unvoid());
+        ChannelFuture write = requireNonNull(context).writeAndFlush(bytes);
         transferring = false;
-        if (!write.isDone()) {
+        if (!write.isSuccess()) {
             account.addOutput(heldBytes);
-            write.addListener(_ -> onSent(heldBytes));
+            write.addListener(sent -> onSent(heldBytes, sent.cause()));
         }
         checkOutputLimit();
     }
 
-    private void onSent(int heldBytes) {
+    private void onSent(int heldBytes, @Nullable Throwable error) {
         account.addOutput(-heldBytes);
+        if (error != null && channel.isRegistered()) {
+            channel.pipeline().fireExceptionCaught(error);
+        }
         if (throttled || outputBlocked) {
             scheduleFlush();
         }
@@ -645,7 +662,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             authenticated = true;
             connections.authenticated();
             account.onLoggedIn();
+            onHandshakeEnd.run();
         }
+    }
+
+    /** The action runs at the login and again when the connection closes. */
+    void whenHandshakeEnds(Runnable action) {
+        onHandshakeEnd = action;
     }
 
     boolean isAuthenticated() {
@@ -755,6 +778,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         timeout.cancel();
         releaseInput();
         account.close();
+        onHandshakeEnd.run();
         connections.unregister(this);
         if (engine != null) {
             failures.runGuarded(engine::closed);
@@ -777,7 +801,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
                 abort();
             } // otherwise the connection is closing and input no longer matters
         } else if (cause instanceof IOException || cause instanceof UncheckedIOException) {
-            if (!lastBytesSent) {
+            if (!lastBytesSent && !socketFailed) {
+                socketFailed = true; // each pending write reports the same error
                 LOG.debug("{}: Socket I/O failed: {}", name(), cause.toString());
             }
             closeSocket();
@@ -824,7 +849,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         return origin().peer();
     }
 
-    private ConnectionOrigin origin() {
+    ConnectionOrigin origin() {
         return requireNonNull(origin);
     }
 

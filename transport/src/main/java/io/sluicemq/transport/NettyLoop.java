@@ -5,6 +5,7 @@ import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.ScheduledFuture;
 import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +31,8 @@ final class NettyLoop implements Loop {
     private final TaskFailureHandler failures;
     private final DeferredLoopWork iteration;
     private final UnflushedOutput unflushed;
+    private final LoopTimeScheduler time = new LoopTimeScheduler(this);
+    private final HandshakeScheduler handshakes = new HandshakeScheduler(this);
     private boolean ending;
     private long executed;
 
@@ -137,6 +140,15 @@ final class NettyLoop implements Loop {
     @Override
     public long currentTimeMillis() {
         return System.currentTimeMillis();
+    }
+
+    @Override
+    public LoopTimeScheduler timeScheduler() {
+        return time;
+    }
+
+    HandshakeScheduler handshakes() {
+        return handshakes;
     }
 
     EventLoop eventLoop() {

@@ -24,7 +24,7 @@ final class SocketAccount {
     /** No protocol decodes more before the login. Further input waits in direct memory. */
     private static final int MAX_HANDSHAKE_BYTES = 128 << 10;
 
-    /** More than a login over TLS and WebSocket needs. A client cannot avoid eviction by sending pings. */
+    /** More than a login over TLS and WebSocket needs. A client cannot avoid eviction by sending pings or wrong passwords. */
     private static final int MAX_HANDSHAKE_STEPS = 12;
 
     /** Input is charged in whole blocks, so that the partial frame after an ordinary read takes no lock. */
@@ -43,6 +43,7 @@ final class SocketAccount {
     private ConnectionTable.@Nullable Entry handshake;
     private long handshakeBytes;
     private int handshakeSteps;
+    private int handshakePauses;
     private boolean awaitsBroker;
 
     /** Null until the login. */
@@ -64,7 +65,7 @@ final class SocketAccount {
 
     void attach(NettyConnection owner) {
         connection = owner;
-        onHandshakeStep();
+        awaitClient();
     }
 
     private NettyConnection connection() {
@@ -84,6 +85,13 @@ final class SocketAccount {
 
     /** Restarts the time within which the client must continue its handshake. */
     void onHandshakeStep() {
+        if (handshake != null) {
+            handshake.onAnswered();
+            awaitClient();
+        }
+    }
+
+    private void awaitClient() {
         if (handshake != null && !awaitsBroker && handshakeSteps < MAX_HANDSHAKE_STEPS) {
             handshakeSteps++;
             handshake.awaitClient(this::onEvicted);
@@ -91,9 +99,10 @@ final class SocketAccount {
     }
 
     void onPaused(boolean paused) {
-        if (handshake != null && paused != awaitsBroker) {
+        if (handshake != null && paused != awaitsBroker && (!paused || handshakePauses < MAX_HANDSHAKE_STEPS)) {
             awaitsBroker = paused;
             if (paused) {
+                handshakePauses++;
                 handshake.awaitBroker();
             } else {
                 handshake.awaitClient(this::onEvicted);

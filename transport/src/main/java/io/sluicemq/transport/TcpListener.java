@@ -7,6 +7,7 @@ import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
 import io.netty.channel.ServerChannel;
+import io.netty.channel.ServerChannelRecvByteBufAllocator;
 import io.netty.channel.socket.DuplexChannel;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
@@ -36,6 +37,9 @@ public final class TcpListener {
 
     private static final Logger LOG = LoggerFactory.getLogger(TcpListener.class);
     private static final long ACCEPT_BACKOFF_MILLIS = 500;
+
+    /** A busy loop has few iterations, in which it must still drain a full accept queue. */
+    private static final int ACCEPTS_PER_ITERATION = 256;
 
     /** How long a new connection waits for a service or, in a {@link ClientRelay}, for a leader. */
     static final Duration MAX_WAIT = Duration.ofSeconds(5);
@@ -102,6 +106,8 @@ public final class TcpListener {
     private ChannelFuture register() {
         channel.config().setOption(ChannelOption.SO_REUSEADDR, true);
         channel.config().setOption(ChannelOption.SO_BACKLOG, options.backlog());
+        channel.config().setRecvByteBufAllocator(
+                new ServerChannelRecvByteBufAllocator().maxMessagesPerRead(ACCEPTS_PER_ITERATION));
         channel.pipeline().addLast(acceptor);
         return eventLoop.register(channel);
     }

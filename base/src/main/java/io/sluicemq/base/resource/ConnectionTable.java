@@ -21,17 +21,19 @@ import org.jspecify.annotations.Nullable;
  * <p>A connection is idle if the broker has waited for its client for the grace period, during which no client of its address
  * has logged in. A reconnect storm therefore only waits. An address whose connections keep being evicted gets a short grace
  * period, so that its flood drains quickly. So does a connection that a later one has overtaken by logging in, because
- * neither the network nor the broker is then slow. Thread-safe; callbacks run outside the lock.
+ * neither the network nor the broker is then slow. The periods are shortest before the first response, because a client
+ * sends its first request without a round trip. Thread-safe; callbacks run outside the lock.
  */
 public final class ConnectionTable {
 
     /** The interval in which a waiting caller tries again, because connections become idle without an event. */
-    public static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    public static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
+    private static final long MIN_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final long SHORT_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final long OVERTAKEN_GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(400);
 
-    /** The evictions after which an address is considered to flood the broker, and the size of a batch from then on. */
+    /** The evictions after which an address is considered to flood the broker. */
     private static final int FLOOD_EVICTIONS = 16;
 
     private static final class Source {
@@ -46,10 +48,18 @@ public final class ConnectionTable {
         /** When the newest connection that has logged in was admitted. */
         long overtakerNanos;
 
+        /** The connections that have waited since before this time were found idle, which no later login changes. */
+        long idleBeforeNanos;
+
         Source(Share share, long now) {
             this.share = share;
             this.lastLoginNanos = now;
             this.overtakerNanos = now;
+            this.idleBeforeNanos = now;
+        }
+
+        void markIdleBefore(long nanos) {
+            idleBeforeNanos += Math.max(0, nanos - idleBeforeNanos);
         }
 
         boolean isFlooding() {
@@ -65,6 +75,9 @@ public final class ConnectionTable {
     private final Set<Runnable> waiters = new LinkedHashSet<>();
     private final Set<Entry> evicting = new HashSet<>();
     private int connections;
+
+    /** Every connection waits until this amount is free, or a flood of cheap ones would starve those with TLS. */
+    private long largestAmount;
     /** The connections when one last had to wait; 0 once half of them have left. */
     private int connectionsWhenFull;
 
@@ -87,13 +100,11 @@ public final class ConnectionTable {
             Runnable onAvailable) {
         List<Runnable> evictions;
         synchronized (this) {
-            Share share = ledger.share(Holder.source(address));
-            if (share.tryAcquire(amount)) {
-                share.release(amount); // the entry charges itself
-                if (connections < maxConnections && acquireOther.getAsBoolean()) {
-                    connections++;
-                    return new Entry(address, amount);
-                }
+            largestAmount = Math.max(largestAmount, amount);
+            if (ledger.share(Holder.source(address)).fits(largestAmount) && connections < maxConnections
+                    && acquireOther.getAsBoolean()) {
+                connections++;
+                return new Entry(address, amount);
             }
             connectionsWhenFull = connections;
             waiters.add(onAvailable);
@@ -115,9 +126,17 @@ public final class ConnectionTable {
         if (largest == null) {
             return List.of();
         }
-        int batch = largest.isFlooding() ? Math.clamp(largest.waiting.size() / 8, 1, FLOOD_EVICTIONS) : 1;
+        // A batch takes several iterations of the event loops, so it grows quickly.
+        int batch = Math.clamp(largest.waiting.size() / 3, 1,
+                largest.isFlooding() ? Integer.MAX_VALUE : 1 + 3 * largest.evictions);
         List<Entry> chosen = largest.waiting.stream().limit(batch).filter(each -> each.isIdle(now)).toList();
         evicting.addAll(chosen);
+        if (now - largest.lastLoginNanos >= graceNanos) {
+            largest.markIdleBefore(now - graceNanos);
+        }
+        if (now - largest.lastLoginNanos >= OVERTAKEN_GRACE_NANOS) {
+            largest.markIdleBefore(largest.overtakerNanos);
+        }
         return chosen.stream().map(each -> each.evict).toList();
     }
 
@@ -144,6 +163,7 @@ public final class ConnectionTable {
         private Source source;
         private long amount;
         private long waitingSinceNanos;
+        private boolean answered;
         private Runnable evict = () -> {};
 
         private Entry(String address, long initialAmount) {
@@ -163,7 +183,11 @@ public final class ConnectionTable {
         private boolean isIdle(long now) {
             long waited = now - waitingSinceNanos;
             if (source.isFlooding()) {
+                return waited >= (answered ? SHORT_GRACE_NANOS : MIN_GRACE_NANOS);
+            } else if (!answered) {
                 return waited >= SHORT_GRACE_NANOS;
+            } else if (source.idleBeforeNanos - waitingSinceNanos > 0) {
+                return true;
             }
             long grace = source.overtakerNanos - waitingSinceNanos > 0 ? OVERTAKEN_GRACE_NANOS : graceNanos;
             return waited >= grace && now - source.lastLoginNanos >= grace;
@@ -181,6 +205,16 @@ public final class ConnectionTable {
                     evict = onEvicted;
                     waitingSinceNanos = clock.getAsLong();
                     source.waiting.add(this);
+                }
+            }
+        }
+
+        /** Records that the client may need a round trip to continue. The first call cancels an eviction. */
+        public void onAnswered() {
+            synchronized (ConnectionTable.this) {
+                if (!answered) {
+                    answered = true;
+                    evicting.remove(this);
                 }
             }
         }
@@ -234,7 +268,7 @@ public final class ConnectionTable {
                     source.evictions = Math.max(0, source.evictions - 1);
                     source.overtakerNanos += Math.max(0, admittedNanos - source.overtakerNanos);
                 } else if (isEvicted()
-                        || (source.waiting.contains(this) && clock.getAsLong() - waitingSinceNanos >= graceNanos)) {
+                        || (source.waiting.contains(this) && clock.getAsLong() - admittedNanos >= graceNanos)) {
                     source.evictions = Math.min(2 * FLOOD_EVICTIONS, source.evictions + 1);
                 }
                 awaitBroker();

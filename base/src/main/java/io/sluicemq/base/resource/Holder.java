@@ -1,5 +1,7 @@
 package io.sluicemq.base.resource;
 
+import java.net.InetAddress;
+import java.util.HexFormat;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,21 @@ public record Holder(@Nullable Holder parent, Kind kind, String name) {
     /** Returns the holder for clients that have not logged in; {@code address} has no port. */
     public static Holder source(String address) {
         return new Holder(null, Kind.SOURCE_ADDRESS, address);
+    }
+
+    /** Returns the source address of a host. For IPv6 it is the /64 prefix, within which a client can choose any address. */
+    public static String sourceAddress(String host) {
+        if (host.indexOf(':') < 0) {
+            return host;
+        }
+        try {
+            byte[] bytes = InetAddress.ofLiteral(host.replaceFirst("%[^]]*", "")).getAddress();
+            return bytes.length == Integer.BYTES
+                    ? host
+                    : HexFormat.of().formatHex(bytes, 0, Long.BYTES).replaceAll("....", "$0:") + ":/64";
+        } catch (IllegalArgumentException e) {
+            return host; // not an IP socket
+        }
     }
 
     /** The empty name stands for usage whose user is unknown, or that the broker itself causes. */

@@ -18,6 +18,14 @@ class ConnectionTableTest {
     private final List<ConnectionTable.Entry> evicted = new ArrayList<>();
 
     private ConnectionTable.Entry admit(String address) {
+        ConnectionTable.Entry entry = admitSilent(address);
+        if (entry != null) {
+            entry.onAnswered();
+        }
+        return entry;
+    }
+
+    private ConnectionTable.Entry admitSilent(String address) {
         ConnectionTable.Entry entry = table.admitOrWait(address, 1, () -> true, onAvailable);
         if (entry != null) {
             entry.awaitClient(() -> evicted.add(entry));
@@ -94,6 +102,50 @@ class ConnectionTableTest {
             evicted.removeFirst().remove(false);
             assertThat(admit("large")).isNotNull();
         }
+    }
+
+    @Test
+    void shouldEvictSilentConnectionsSoonest() {
+        for (int i = 0; i < 4; i++) {
+            admitSilent("large");
+        }
+        for (int i = 0; i < 40; i++) {
+            now += Duration.ofMillis(i < 16 ? 250 : 13).toNanos();
+            assertThat(admitSilent("large")).isNull();
+            evicted.removeFirst().remove(false);
+            assertThat(admitSilent("large")).isNotNull();
+        }
+    }
+
+    @Test
+    void shouldKeepConnectionsIdleAfterANewcomerHasLoggedIn() {
+        admit("large");
+        now++;
+        for (int i = 0; i < 3; i++) {
+            admit("large");
+        }
+        now += GRACE.toNanos() + 1;
+        assertThat(admit("large")).isNull();
+        evicted.removeFirst().remove(false);
+        admit("large").remove(true);
+        admit("large");
+
+        assertThat(admit("large")).isNull();
+        assertThat(evicted).hasSize(1);
+    }
+
+    @Test
+    void shouldNotLetCheapConnectionsOvertakeACostlyOne() {
+        admit("large").grow(800);
+        assertThat(table.admitOrWait("large", 100, () -> true, onAvailable)).isNull();
+        assertThat(admit("large")).isNull();
+    }
+
+    @Test
+    void shouldTreatAnIpv6NetworkAsOneSource() {
+        assertThat(List.of("2001:db8::1", "[2001:db8:0:0:5:6:7:8]", "[2001:db8::2%absent0]"))
+                .map(Holder::sourceAddress).containsOnly("2001:0db8:0000:0000::/64");
+        assertThat(Holder.sourceAddress("192.0.2.1")).isEqualTo("192.0.2.1");
     }
 
     @Test

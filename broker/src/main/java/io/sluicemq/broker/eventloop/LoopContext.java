@@ -81,7 +81,7 @@ public final class LoopContext {
         this.crossLoop = new CrossLoopBackpressure(loop, loops.size(), journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
-        this.time = new LoopTimeScheduler(loop);
+        this.time = loop.timeScheduler();
     }
 
     public BrokerJournal journal() {

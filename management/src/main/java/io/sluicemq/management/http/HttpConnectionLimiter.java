@@ -1,6 +1,7 @@
 package io.sluicemq.management.http;
 
 import io.sluicemq.base.resource.ConnectionTable;
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceUsage;
 import java.io.IOException;
@@ -51,7 +52,7 @@ final class HttpConnectionLimiter implements SelectorManager.AcceptListener, Con
     public void onAccepting(SelectableChannel channel) {
         try {
             String source = ((SocketChannel) channel).getRemoteAddress() instanceof InetSocketAddress peer
-                    ? peer.getAddress().getHostAddress()
+                    ? Holder.sourceAddress(peer.getAddress().getHostAddress())
                     : "local";
             ConnectionTable.Entry entry;
             while ((entry = table.admitOrWait(source, 1, () -> true, onAvailable)) == null) {
@@ -83,13 +84,34 @@ final class HttpConnectionLimiter implements SelectorManager.AcceptListener, Con
 
     @Override
     public void onOpened(Connection connection) {
-        awaitClient(connection);
+        EndPoint socket = socketOf(connection);
+        if (entries.get(socket.getTransport()) instanceof ConnectionTable.Entry entry) {
+            entry.awaitClient(() -> {
+                if (hasReceived(socket)) {
+                    entry.onAnswered(); // Jetty reports neither a TLS handshake nor a request that waits for a thread
+                }
+                if (entry.isEvicted()) {
+                    socket.close();
+                }
+            });
+        }
+    }
+
+    private static boolean hasReceived(EndPoint socket) {
+        try {
+            return !(socket.getRemoteSocketAddress() instanceof InetSocketAddress)
+                    || ((SocketChannel) socket.getTransport()).socket().getInputStream().available() > 0
+                    || socket.getConnection().getBytesIn() > 0;
+        } catch (IOException closed) {
+            return false;
+        }
     }
 
     /** Restarts the time after which a new connection may replace this one. */
     void awaitClient(Connection connection) {
         EndPoint socket = socketOf(connection);
         if (entries.get(socket.getTransport()) instanceof ConnectionTable.Entry entry) {
+            entry.onAnswered();
             entry.awaitClient(socket::close);
         }
     }

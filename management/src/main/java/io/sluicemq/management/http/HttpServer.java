@@ -69,7 +69,7 @@ import org.slf4j.LoggerFactory;
 public final class HttpServer implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(HttpServer.class);
-    private static final int BACKLOG = 1024;
+    private static final int BACKLOG = 4096;
     private static final long START_TIMEOUT_MILLIS = 10_000;
     private static final long MAX_DISCARD_BYTES = 64L << 20;
     private static final int MAX_HEADER_BYTES = 16 << 10;
@@ -391,7 +391,7 @@ public final class HttpServer implements AutoCloseable {
         public void admit(@Nullable String user) {
             connections.protect(request);
             permits = requestPermits.share(user == null
-                    ? Holder.source(String.valueOf(Request.getRemoteAddr(request)))
+                    ? Holder.source(Holder.sourceAddress(String.valueOf(Request.getRemoteAddr(request))))
                     : new Holder(null, Holder.Kind.USER, user));
             acquirePermit();
         }

@@ -102,13 +102,15 @@ class OpenWireConnectionIT {
     }
 
     @Test
-    void shouldCloseAConnectionThatDoesNotLogIn() {
+    void shouldCloseOnlyTheConnectionThatHasNotNegotiatedInTime() {
+        OpenWireTestClient unused = connect();
+        unused.negotiate(OpenWireFrames.VERSION);
         OpenWireTestClient client = connect();
-        client.negotiate(OpenWireFrames.VERSION);
         broker.advance(InMemoryBroker.HANDSHAKE_TIMEOUT.minusSeconds(1));
         assertThat(client.connection.isClosed()).isFalse();
         broker.advance(Duration.ofSeconds(2));
         assertThat(client.connection.isClosed()).isTrue();
+        assertThat(unused.login(PASSWORD, "late", false)).endsWith(OK);
     }
 
     // ---- sending, consuming and acknowledging

@@ -185,7 +185,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
             longestMillis = Math.max(longestMillis, latency.toMillis());
             passed++;
             return true;
-        } catch (IllegalStateException | IOException e) {
+        } catch (RuntimeException | IOException e) {
             out.println("FAILED: " + name);
             out.print(String.valueOf(e.getMessage()).indent(2));
             for (Throwable cause = e.getCause(); cause != null; cause = cause.getCause()) {

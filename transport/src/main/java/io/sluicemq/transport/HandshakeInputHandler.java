@@ -1,0 +1,160 @@
+package io.sluicemq.transport;
+
+import static java.util.Objects.requireNonNull;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.util.ReferenceCountUtil;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.LoopTimeScheduler;
+import io.sluicemq.base.resource.Holder;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes a socket's input to TLS and the protocol when the {@link HandshakeScheduler} allows it, and charges the time to
+ * the source address. It leaves the pipeline after the login.
+ */
+@LoopOwned
+final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
+    /** Netty reads all input of a socket that its peer has closed. More than this goes to the connection, which charges it. */
+    private static final int MAX_HELD_BYTES = 16 << 10;
+
+    private final NettyLoop loop;
+    private final NettyConnection connection;
+
+    /** Buffers, and the events that follow them. */
+    private final Queue<Object> held = new ArrayDeque<>(2);
+
+    private LoopTimeScheduler.@Nullable Meter meter;
+    private String source = "";
+    private int heldBytes;
+    private boolean waiting;
+    private boolean passing;
+    private boolean expectsClientHello;
+
+    HandshakeInputHandler(NettyLoop loop, NettyConnection connection, boolean tls) {
+        this.loop = loop;
+        this.connection = connection;
+        this.expectsClientHello = tls;
+        connection.whenHandshakeEnds(this::closeMeter);
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) {
+        if (!(message instanceof ByteBuf bytes)) {
+            context.fireChannelRead(message);
+        } else if (waiting) {
+            hold(bytes);
+            if (heldBytes > MAX_HELD_BYTES && expectsClientHello) {
+                connection.abort();
+            } else if (heldBytes > MAX_HELD_BYTES) {
+                passHeld(context);
+            }
+        } else if (connection.isAuthenticated()) {
+            context.pipeline().remove(this);
+            context.fireChannelRead(bytes);
+        } else {
+            hold(bytes);
+            updateSource();
+            if (!loop.handshakes().submit(source, () -> loop.failures().runGuarded(() -> onTurn(context)))) {
+                waiting = true;
+                requireNonNull(meter).countYield();
+                connection.setAwaitsTurn(true);
+            }
+        }
+    }
+
+    private void hold(ByteBuf bytes) {
+        held.add(bytes);
+        heldBytes += bytes.readableBytes();
+    }
+
+    /** The header of a proxy or follower changes the address. */
+    private void updateSource() {
+        String current = connection.origin().host();
+        if (meter == null || !current.equals(source)) {
+            closeMeter();
+            source = current;
+            meter = loop.timeScheduler().open(Holder.source(source));
+        }
+    }
+
+    private void onTurn(ChannelHandlerContext context) {
+        passHeld(context);
+        if (waiting) {
+            waiting = false;
+            connection.setAwaitsTurn(false);
+            context.fireChannelReadComplete();
+        }
+    }
+
+    private void passHeld(ChannelHandlerContext context) {
+        if (passing || held.isEmpty()) {
+            return;
+        }
+        passing = true;
+        expectsClientHello = false;
+        heldBytes = 0;
+        LoopTimeScheduler.Meter own = meter;
+        LoopTimeScheduler.Meter outer = own == null ? null : own.start();
+        for (Object next = held.poll(); next != null; next = held.poll()) {
+            if (next instanceof ByteBuf) {
+                context.fireChannelRead(next);
+            } else {
+                context.fireUserEventTriggered(next);
+            }
+        }
+        if (own != null) {
+            own.stop(outer);
+        }
+        passing = false;
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext context) {
+        if (!waiting) { // TLS would ask for another read
+            context.fireChannelReadComplete();
+        }
+    }
+
+    @Override
+    public void userEventTriggered(ChannelHandlerContext context, Object event) {
+        if (held.isEmpty()) {
+            context.fireUserEventTriggered(event);
+        } else {
+            held.add(event);
+        }
+    }
+
+    /** A client may have sent its messages with its login, unless its TLS handshake has not even begun. */
+    @Override
+    public void channelInactive(ChannelHandlerContext context) {
+        if (expectsClientHello) {
+            discardHeld();
+        }
+        passHeld(context);
+        context.fireChannelInactive();
+    }
+
+    @Override
+    public void handlerRemoved(ChannelHandlerContext context) {
+        discardHeld();
+        waiting = false;
+        closeMeter();
+    }
+
+    private void discardHeld() {
+        held.forEach(ReferenceCountUtil::release);
+        held.clear();
+    }
+
+    private void closeMeter() {
+        if (meter != null) {
+            meter.close();
+            meter = null;
+        }
+    }
+}
