@@ -14,7 +14,7 @@ import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes a socket's input to TLS and the protocol when the {@link HandshakeScheduler} allows it, and charges the time to
+ * Passes a socket's input to TLS and the protocol when the {@link SocketWorkScheduler} allows it, and charges the time to
  * the source address. It leaves the pipeline after the login.
  */
 @LoopOwned
@@ -59,7 +59,7 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
         } else {
             hold(bytes);
             updateSource();
-            if (!loop.handshakes().submit(source, () -> loop.failures().runGuarded(() -> onTurn(context)))) {
+            if (!loop.handshakes().submit(Holder.source(source), () -> loop.failures().runGuarded(() -> onTurn(context)))) {
                 waiting = true;
                 requireNonNull(meter).countYield();
                 connection.setAwaitsTurn(true);

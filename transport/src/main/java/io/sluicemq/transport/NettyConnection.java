@@ -75,7 +75,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private final ListenerOptions options;
     private final ListenerConnectionRegistry connections;
     private final TaskFailureHandler failures;
-    private final Runnable flushTask = this::flush;
+    private final Runnable flushTask = this::requestFlushTurn;
+    private final Runnable flushTurn = this::onFlushTurn;
     private @Nullable ChannelHandlerContext context;
     /** Null until the channel is active. */
     private @Nullable ConnectionOrigin origin;
@@ -106,6 +107,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** Whether the account has refused output since the last flush. */
     private boolean throttled;
     private boolean flushScheduled;
+    private boolean awaitsFlushTurn;
     private boolean transferring;
     private boolean lastWritable = true;
 
@@ -491,7 +493,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public boolean isWritable() {
         loop.assertCurrent();
-        if (!output.isWithinIterationLimit() || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
+        if (awaitsFlushTurn || !output.isWithinIterationLimit() || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
             return false;
         }
         boolean allowed = account.allowsOutput(output.bufferedBytes() + stagedBytes().readableBytes());
@@ -577,6 +579,20 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
         if (throttled || outputBlocked) {
             scheduleFlush();
+        }
+    }
+
+    private void requestFlushTurn() {
+        awaitsFlushTurn = true;
+        unflushed.flushInTurn(account.holder(), flushTurn);
+    }
+
+    private void onFlushTurn() {
+        awaitsFlushTurn = false;
+        try {
+            flush();
+        } catch (RuntimeException | Error e) {
+            fail(e);
         }
     }
 

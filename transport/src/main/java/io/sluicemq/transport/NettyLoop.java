@@ -7,6 +7,7 @@ import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopTimeScheduler;
 import io.sluicemq.base.TaskFailureHandler;
+import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.StreamSupport;
@@ -32,12 +33,12 @@ final class NettyLoop implements Loop {
     private final DeferredLoopWork iteration;
     private final UnflushedOutput unflushed;
     private final LoopTimeScheduler time = new LoopTimeScheduler(this);
-    private final HandshakeScheduler handshakes = new HandshakeScheduler(this);
+    private final SocketWorkScheduler handshakes = new SocketWorkScheduler(this, Duration.ofMillis(50));
     private boolean ending;
     private long executed;
 
     NettyLoop(int index, BatchingEventLoop eventLoop, TaskFailureHandler failures, long maxUnflushedBytes) {
-        this.unflushed = new UnflushedOutput(maxUnflushedBytes);
+        this.unflushed = new UnflushedOutput(this, maxUnflushedBytes);
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
@@ -147,7 +148,7 @@ final class NettyLoop implements Loop {
         return time;
     }
 
-    HandshakeScheduler handshakes() {
+    SocketWorkScheduler handshakes() {
         return handshakes;
     }
 

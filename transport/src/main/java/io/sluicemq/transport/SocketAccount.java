@@ -170,6 +170,10 @@ final class SocketAccount {
         }
     }
 
+    Holder holder() {
+        return memory.holder();
+    }
+
     void shareHolderOf(SocketAccount other) {
         moveMemory(other.memory.holder());
     }

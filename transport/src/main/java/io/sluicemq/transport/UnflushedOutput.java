@@ -1,19 +1,27 @@
 package io.sluicemq.transport;
 
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Bounds the output that the connections of one loop collect within an iteration. A message for thousands of subscribers
- * would otherwise be copied for all of them before the first copy is sent.
+ * would otherwise be copied for all of them before the first copy is sent. Many flushes also take turns, because of
+ * their system calls and encryption.
  */
 @LoopOwned
 final class UnflushedOutput {
 
+    /** So few flushes are not worth measuring. */
+    private static final int MAX_UNMETERED_FLUSHES = 32;
+
     private final long maxBytes;
-    /** The connections whose flush is scheduled, in the order in which the loop runs them. */
+    private final SocketWorkScheduler turns;
+    /** The connections whose flush is scheduled, oldest first. */
     private final ArrayDeque<NettyConnection> pending = new ArrayDeque<>();
 
     /** The connection that is writing. Its buffers are counted when another one starts. */
@@ -21,12 +29,22 @@ final class UnflushedOutput {
     private long bytes;
     private boolean sending;
 
-    UnflushedOutput(long maxBytes) {
+    UnflushedOutput(Loop loop, long maxBytes) {
+        this.turns = new SocketWorkScheduler(loop, Duration.ofMillis(8));
         this.maxBytes = maxBytes;
     }
 
     void onFlushScheduled(NettyConnection connection) {
         pending.addLast(connection);
+    }
+
+    /** Runs a scheduled flush now, or in a later iteration. */
+    void flushInTurn(Holder holder, Runnable flush) {
+        if (pending.size() <= MAX_UNMETERED_FLUSHES) {
+            flush.run();
+        } else {
+            turns.submit(holder, flush);
+        }
     }
 
     void beforeWrite(NettyConnection connection) {

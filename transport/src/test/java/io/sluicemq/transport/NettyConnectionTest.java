@@ -575,7 +575,7 @@ class NettyConnectionTest {
                     .addLast(new NettyConnection(
                             loop,
                             new SocketReadCoalescer(0, () -> true, 0),
-                            new UnflushedOutput(Long.MAX_VALUE),
+                            new UnflushedOutput(loop, Long.MAX_VALUE),
                             SocketBudget.unlimited().admitOrWait("client", false, false, () -> {}),
                             channel,
                             null,

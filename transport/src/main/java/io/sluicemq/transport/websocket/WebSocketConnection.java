@@ -133,11 +133,20 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
     private void send(ByteBuf bytes) {
         if (bytes.isReadable() && !closed) {
             boolean last = !textFrames || !frameIncomplete;
-            boolean text = textFrames && last && !fragmented && ByteBufUtil.isText(bytes, UTF_8);
+            boolean text = textFrames && last && !fragmented && isUtf8(bytes);
             writeFrame((last ? FINAL : 0) | (fragmented ? CONTINUATION : text ? TEXT : BINARY), bytes);
             fragmented = !last;
         }
         bytes.clear();
+    }
+
+    /** Skips ASCII eight bytes at a time, because a message is checked once for each subscriber. */
+    private static boolean isUtf8(ByteBuf bytes) {
+        int at = bytes.readerIndex();
+        while (at + Long.BYTES <= bytes.writerIndex() && (bytes.getLong(at) & 0x8080808080808080L) == 0) {
+            at += Long.BYTES;
+        }
+        return ByteBufUtil.isText(bytes, at, bytes.writerIndex() - at, UTF_8);
     }
 
     void writeFrame(int first, ByteBuf content) {

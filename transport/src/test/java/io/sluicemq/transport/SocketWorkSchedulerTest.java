@@ -2,19 +2,21 @@ package io.sluicemq.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.base.resource.Holder;
 import io.sluicemq.testkit.ManualLoop;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-class HandshakeSchedulerTest {
+class SocketWorkSchedulerTest {
     private final ManualLoop loop = ManualLoop.single();
-    private final HandshakeScheduler scheduler = new HandshakeScheduler(loop);
+    private final SocketWorkScheduler scheduler = new SocketWorkScheduler(loop, Duration.ofMillis(50));
     private final List<String> steps = new ArrayList<>();
 
     private void submit(String source) {
-        scheduler.submit(source, () -> {
+        scheduler.submit(Holder.source(source), () -> {
             steps.add(source);
             loop.loops().passTime(TimeUnit.MILLISECONDS.toNanos(1));
         });
