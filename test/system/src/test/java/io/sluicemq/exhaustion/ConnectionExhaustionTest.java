@@ -66,12 +66,20 @@ class ConnectionExhaustionTest {
                     leaked.open(broker.process().httpUri().getPort(), "");
                 }
 
+                awaitAccepted(broker, leaked);
                 writeAndReadSegments(broker, 150);
                 broker.assertIsolated(Resource.FILE_DESCRIPTORS, "user 'greedy'");
                 assertThat(broker.process().log()).noneMatch(line -> line.contains("Too many open files"));
             }
             broker.assertRecovered(Resource.FILE_DESCRIPTORS);
         }
+    }
+
+    /** Waits until both accept queues are empty, so that no later socket can replace a bystander that is slow. */
+    private static void awaitAccepted(ExhaustedBroker broker, StalledSockets sockets) throws IOException {
+        StalledSockets.readThrough(sockets.open(broker.port(), "AMQP\0\0\11\1"), "PLAIN");
+        StalledSockets.readThrough(sockets.open(broker.process().httpUri().getPort(),
+                "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n"), "200 OK");
     }
 
     /** Returns the number of connections before the first "try again". */
@@ -135,6 +143,7 @@ class ConnectionExhaustionTest {
                     idle.open(broker.port(), inputs.get(i % inputs.size()));
                 }
 
+                awaitAccepted(broker, idle);
                 broker.assertIsolated(Resource.UNAUTHENTICATED_CONNECTIONS, SOURCE);
                 assertThat(broker.process().liveHeapBytes() - before).isLessThan(capacity + (2 << 20));
             }
@@ -183,8 +192,7 @@ class ConnectionExhaustionTest {
                     idle.open(port, inputs.get(i % inputs.size()));
                 }
 
-                StalledSockets.readThrough(
-                        idle.open(port, "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n"), "200 OK");
+                awaitAccepted(broker, idle);
                 broker.assertIsolated(Resource.HTTP_CONNECTIONS, SOURCE);
             }
             broker.assertRecovered(Resource.HTTP_CONNECTIONS);

@@ -43,6 +43,7 @@ class EventLoopTimeTest {
             for (int i = 0; i < FILTERS; i++) {
                 assertThat(subscriber.expect(9).reason()).isZero();
             }
+            Channel channel = bystander.createChannel();
             for (int connections : new int[] {1, 50}) {
                 List<RawMqttClient> publishers = new ArrayList<>();
                 for (int i = 0; i < connections; i++) {
@@ -53,10 +54,14 @@ class EventLoopTimeTest {
                 Thread.ofPlatform().daemon().start(flood);
 
                 broker.assertIsolated(Resource.EVENT_LOOP_TIME, "user 'greedy'");
-                assertThat(medianRoundTrip(bystander.createChannel())).isLessThan(Duration.ofMillis(250));
+                assertThat(medianRoundTrip(channel)).isLessThan(Duration.ofMillis(250));
 
                 stop.set(true);
                 assertThat(flood.get()).isPositive();
+                ExhaustedBroker.eventually().until(() -> {
+                    channel.exchangeDeclarePassive("amq.topic"); // an idle loop reports its last period for longer
+                    return broker.limitedHolders(Resource.EVENT_LOOP_TIME).isEmpty();
+                });
                 broker.assertRecovered(Resource.EVENT_LOOP_TIME);
             }
         }
@@ -94,8 +99,6 @@ class EventLoopTimeTest {
             nanos[i] = System.nanoTime() - start;
         }
         Arrays.sort(nanos);
-        System.out.printf("Round trips: median %d us, maximum %d us%n", nanos[nanos.length / 2] / 1000,
-                nanos[nanos.length - 1] / 1000);
         return Duration.ofNanos(nanos[nanos.length / 2]);
     }
 }

@@ -105,6 +105,7 @@ class LayeredExhaustionTest {
             for (int i = 0; i < 400; i++) {
                 idle.open(port, hello);
             }
+            assertThat(idle.open(port, hello).getInputStream().read()).as("the end of the accept queue").isNotNegative();
             broker.assertIsolated(Resource.UNAUTHENTICATED_CONNECTIONS, SOURCE);
             assertThat(broker.process().liveHeapBytes() - before).isLessThan(capacity + (2 << 20));
         }

@@ -64,10 +64,15 @@ class LoginExhaustionTest {
                 ExhaustedBroker broker = ExhaustedBroker.start(BrokerProcess.probed(128).temporaryData(), """
                         ldap: {urls: ['ldap://127.0.0.1:%d'], start-tls: false, timeout: 1m, bind-dn: cn=service,
                                bind-password: secret, user-base: dc=test, group-base: dc=test}
-                        """.formatted(directory.port()))) {
-            duringFlood(broker, passwordBytes, () -> broker.assertIsolated(resource, "user 'flood'"));
-            assertThat(logIn(broker, "x".repeat(passwordBytes), ExhaustedBroker.TIMEOUT).reason())
-                    .isEqualTo(SERVER_UNAVAILABLE);
+                        """.formatted(directory.port()) + NO_THROTTLE)) {
+            // No login leaves the queue, so the client need not continue once it is full.
+            RawMqttClient.Packet refusal = null;
+            for (int i = 0; refusal == null; i++) {
+                assertThat(i).isLessThan(20_000);
+                refusal = logIn(broker, "x".repeat(passwordBytes) + i, Duration.ofMillis(i % 64 == 0 ? 50 : 1));
+            }
+            assertThat(refusal.reason()).isEqualTo(SERVER_UNAVAILABLE);
+            broker.assertIsolated(resource, "user 'flood'");
 
             directory.forwardTo(0);
             directory.reset();
