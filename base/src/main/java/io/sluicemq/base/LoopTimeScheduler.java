@@ -95,7 +95,8 @@ public final class LoopTimeScheduler {
             long used = (long) (account.periodNanos * scale);
             if (used > 0) {
                 boolean limited =
-                        openAccounts > Math.min(1, account.connections) && account.periodYields >= MIN_REPORTED_YIELDS && used > PERIOD_NANOS / 4;
+                        openAccounts > Math.min(1, account.connections) && account.periodYields >= MIN_REPORTED_YIELDS
+                                && used > PERIOD_NANOS / 4;
                 users.add(new HolderUsage(account.user, used, used, limited));
             }
             account.periodNanos = 0;

@@ -6,9 +6,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.resource.Holder;
-import java.net.InetAddress;
 import java.nio.ByteBuffer;
-import java.util.HexFormat;
 
 /**
  * Credentials as the {@link LoginThrottle} and the {@link VerificationQueue} see them. Equal attempts of a local user

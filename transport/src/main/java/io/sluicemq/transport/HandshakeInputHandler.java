@@ -59,7 +59,8 @@ final class HandshakeInputHandler extends ChannelInboundHandlerAdapter {
         } else {
             hold(bytes);
             updateSource();
-            if (!loop.handshakes().submit(Holder.source(source), () -> loop.failures().runGuarded(() -> onTurn(context)))) {
+            if (!loop.handshakes().submit(Holder.source(source),
+                    () -> loop.failures().runGuarded(() -> onTurn(context)))) {
                 waiting = true;
                 requireNonNull(meter).countYield();
                 connection.setAwaitsTurn(true);

@@ -493,7 +493,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public boolean isWritable() {
         loop.assertCurrent();
-        if (awaitsFlushTurn || !output.isWithinIterationLimit() || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
+        if (awaitsFlushTurn || !output.isWithinIterationLimit()
+                || channel.bytesBeforeUnwritable() <= output.bufferedBytes()) {
             return false;
         }
         boolean allowed = account.allowsOutput(output.bufferedBytes() + stagedBytes().readableBytes());

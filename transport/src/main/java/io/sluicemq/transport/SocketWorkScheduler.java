@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 @LoopOwned
 final class SocketWorkScheduler {
     private static final long MIN_QUANTUM_NANOS = TimeUnit.MILLISECONDS.toNanos(4);
-    
+
     private final Loop loop;
     private final long maxQuantumNanos;
     private final SequencedMap<Holder, Queue<Runnable>> waiting = new LinkedHashMap<>();

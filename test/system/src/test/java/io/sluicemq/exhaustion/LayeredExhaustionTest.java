@@ -70,8 +70,10 @@ class LayeredExhaustionTest {
                   placements: [{virtual-host: /, shards: [home]}, {virtual-host: other, shards: [home]}]
                   members: [{name: home, urls: ['amqp://127.0.0.1:%d']}, {name: entry, urls: ['amqp://127.0.0.1:%d']}]
                 """.formatted(homePort, entryPort);
-        try (ExhaustedBroker home = ExhaustedBroker.start(builder().configuredPort(), config.formatted(homePort, "home"));
-                ExhaustedBroker entry = ExhaustedBroker.start(builder().configuredPort(), config.formatted(entryPort, "entry"))) {
+        try (ExhaustedBroker home =
+                ExhaustedBroker.start(builder().configuredPort(), config.formatted(homePort, "home"));
+                ExhaustedBroker entry =
+                        ExhaustedBroker.start(builder().configuredPort(), config.formatted(entryPort, "entry"))) {
             ExhaustedBroker.eventually().ignoreExceptions()
                     .untilAsserted(() -> entry.assertServed(ExhaustedBroker.GREEDY, "/"));
 
@@ -80,7 +82,8 @@ class LayeredExhaustionTest {
         }
     }
 
-    private static void assertStalledSubscribersIsolated(ExhaustedBroker broker, int port, SSLContext tls) throws Exception {
+    private static void assertStalledSubscribersIsolated(ExhaustedBroker broker, int port, SSLContext tls)
+            throws Exception {
         try (StalledSockets stalled = new StalledSockets(tls)) {
             DirectMemoryExhaustionTest.subscribe(port, stalled, 60);
             DirectMemoryExhaustionTest.publishAndReceive(broker, 10_000);
@@ -98,14 +101,16 @@ class LayeredExhaustionTest {
         return ISO_8859_1.decode(record.flip()).toString();
     }
 
-    private static void assertUnfinishedHandshakesIsolated(ExhaustedBroker broker, int port, String hello) throws Exception {
+    private static void assertUnfinishedHandshakesIsolated(ExhaustedBroker broker, int port, String hello)
+            throws Exception {
         long capacity = broker.usage(Resource.UNAUTHENTICATED_CONNECTIONS).capacity();
         long before = broker.process().liveHeapBytes();
         try (StalledSockets idle = new StalledSockets()) {
             for (int i = 0; i < 400; i++) {
                 idle.open(port, hello);
             }
-            assertThat(idle.open(port, hello).getInputStream().read()).as("the end of the accept queue").isNotNegative();
+            assertThat(idle.open(port, hello).getInputStream().read()).as("the end of the accept queue")
+                    .isNotNegative();
             broker.assertIsolated(Resource.UNAUTHENTICATED_CONNECTIONS, SOURCE);
             assertThat(broker.process().liveHeapBytes() - before).isLessThan(capacity + (2 << 20));
         }

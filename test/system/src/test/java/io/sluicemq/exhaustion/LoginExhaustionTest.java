@@ -20,7 +20,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,10 +45,10 @@ class LoginExhaustionTest {
             for (int passwordBytes : new int[] {14_000, 1}) {
                 ExhaustedBroker.eventually().until(() -> broker.usage(Resource.PASSWORD_HASHING).used() == 0);
                 duringFlood(broker, passwordBytes, () -> {
-                broker.assertIsolated(Resource.PASSWORD_HASHING, "user 'flood' at source address '127.0.0.1'");
-                broker.assertServed("hashed", "/");
-            });
-            broker.assertRecovered(Resource.PASSWORD_HASHING);
+                    broker.assertIsolated(Resource.PASSWORD_HASHING, "user 'flood' at source address '127.0.0.1'");
+                    broker.assertServed("hashed", "/");
+                });
+                broker.assertRecovered(Resource.PASSWORD_HASHING);
             }
         }
     }
@@ -94,7 +93,8 @@ class LoginExhaustionTest {
                 int pauseMillis = 0;
                 for (int i = 0; !done.await(pauseMillis, TimeUnit.MILLISECONDS); i++) {
                     // Only a full queue responds at once, and further logins would just take CPU time from the checks.
-                    pauseMillis = logIn(broker, "x".repeat(passwordBytes) + i / 32, Duration.ofMillis(1)) == null ? 0 : 20;
+                    pauseMillis =
+                            logIn(broker, "x".repeat(passwordBytes) + i / 32, Duration.ofMillis(1)) == null ? 0 : 20;
                 }
                 return null;
             });

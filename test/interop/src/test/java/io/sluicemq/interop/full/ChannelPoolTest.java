@@ -62,7 +62,8 @@ class ChannelPoolTest {
         String free = lab.queue();
         send(free, 1).get();
         for (int round = 0; round < 2; round++) {
-            for (Future<?> thread : Stream.of(blocked, blocked, free, free, free, free).map(each -> send(each, MESSAGES))
+            for (Future<?> thread : Stream.of(blocked, blocked, free, free, free, free)
+                    .map(each -> send(each, MESSAGES))
                     .toList()) {
                 thread.get();
             }

@@ -132,6 +132,8 @@ final class ExhaustionWorkload {
             });
         }
         List<DeviceConnection> producers = producers(noise);
+        // Plain TCP fills the disk several times faster than TLS in a JVM that has just started.
+        producers.addAll(producers(new Noise(noise.kind(), noise.protocol(), DeviceConnection.Transport.TCP, 0)));
         producers.getFirst().publish(ABANDONED, 1, true);
         clients.recordProgress();
         for (DeviceConnection producer : producers) {

@@ -31,7 +31,6 @@ final class ChannelStopPolicy {
     /** A survey delays every thread, so it is repeated only after this many blocked publishes on active channels. */
     private static final int MAX_MISSED_PUBLISHES = 64;
 
-
     /** Finds out whether messages go to more than one destination. */
     static final class Destinations {
         private @Nullable String exchange;
