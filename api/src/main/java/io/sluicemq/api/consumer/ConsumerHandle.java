@@ -14,6 +14,12 @@ public interface ConsumerHandle {
     /** Grants {@link ConsumerSpec#sharedCredit shared credit} in response to {@link ConsumerTarget#onCreditNeeded}. */
     void grant(int messages);
 
+    /** Grants shared credit that the consumer keeps while it is idle, so that it takes turns with other consumers. */
+    void grantInAdvance(int messages);
+
+    /** Requests the unused credit of {@link #grantInAdvance}, which arrives by {@link ConsumerTarget#onCreditReturned}. */
+    void recallCredit();
+
     /**
      * Sets the cumulative delivery limit of a {@link ConsumerSpec.CreditMode#LIMIT} consumer, counted from its creation.
      * The limit may be lowered, but deliveries in flight still arrive.

@@ -183,7 +183,22 @@ public final class QueueConsumerOperations {
     /** Grants shared credit to a consumer. */
     public void grant(QueueConsumer consumer, int messages) {
         queue.loop().assertCurrent();
-        queue.dispatcher.grant(consumer, messages);
+        consumer.grant(messages);
+        queue.dispatcher.useOrReturnCredit(consumer);
+    }
+
+    /** See {@link ConsumerHandle#grantInAdvance}. */
+    public void grantInAdvance(QueueConsumer consumer, int messages) {
+        queue.loop().assertCurrent();
+        consumer.grantInAdvance(messages);
+        queue.dispatcher.reoffer(consumer);
+    }
+
+    /** See {@link ConsumerHandle#recallCredit}. */
+    public void recallCredit(QueueConsumer consumer) {
+        queue.loop().assertCurrent();
+        consumer.recallCredit();
+        queue.dispatcher.useOrReturnCredit(consumer);
     }
 
     /** Reopens a consumer's window by the bytes written to its socket. */

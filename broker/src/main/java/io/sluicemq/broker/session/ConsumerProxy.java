@@ -75,6 +75,16 @@ final class ConsumerProxy implements ConsumerHandle {
     }
 
     @Override
+    public void grantInAdvance(int messages) {
+        proxy.run(session.loop(), () -> proxy.queue().consumers().grantInAdvance(consumer, messages));
+    }
+
+    @Override
+    public void recallCredit() {
+        proxy.run(session.loop(), () -> proxy.queue().consumers().recallCredit(consumer));
+    }
+
+    @Override
     public void limit(long deliveries) {
         requireLimit();
         proxy.run(session.loop(), () -> proxy.queue().consumers().limit(consumer, deliveries));

@@ -465,8 +465,7 @@ public final class Dispatcher {
         }
     }
 
-    public void grant(QueueConsumer consumer, int messages) {
-        consumer.grant(messages);
+    public void useOrReturnCredit(QueueConsumer consumer) {
         if (queue.isRemoved() || consumer.hasEnded()) {
             consumer.returnUnusedCredit(queue.loop());
             return;

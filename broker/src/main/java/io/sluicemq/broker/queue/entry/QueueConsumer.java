@@ -47,6 +47,9 @@ public final class QueueConsumer {
     private int credit;
     private int granted;
     private boolean creditRequested;
+
+    /** The part of {@link #granted} that it keeps while it is idle. */
+    private int advance;
     /** Total deliveries allowed since the consumer started. */
     private long limit;
 
@@ -360,10 +363,19 @@ public final class QueueConsumer {
         granted += messages;
     }
 
+    public void grantInAdvance(int messages) {
+        granted += messages;
+        advance += messages;
+    }
+
+    public void recallCredit() {
+        advance = 0;
+    }
+
     public void returnUnusedCredit(Loop loop) {
-        if (granted > 0) {
-            int unused = granted;
-            granted = 0;
+        if (granted > advance) {
+            int unused = granted - advance;
+            granted = advance;
             send(loop, () -> sink.onCreditReturned(unused));
         }
     }
@@ -374,6 +386,7 @@ public final class QueueConsumer {
         stalledSeconds = 0;
         if (spec.sharedCredit()) {
             granted--;
+            advance = Math.min(advance, granted);
         }
         if (isPresettled()) {
             settledMessages++;

@@ -95,6 +95,15 @@ final class ChannelConsumer implements ConsumerTarget {
         handle().grant(messages);
     }
 
+    void grantInAdvance(int messages) {
+        granted += messages;
+        handle().grantInAdvance(messages);
+    }
+
+    int grantedCredit() {
+        return granted;
+    }
+
     /** Deducts used or returned credit; returns the amount that was outstanding. */
     int consumeCredit(int messages) {
         int taken = Math.min(messages, granted);

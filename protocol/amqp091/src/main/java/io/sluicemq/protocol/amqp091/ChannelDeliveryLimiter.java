@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Limits a channel's deliveries by the shared prefetch limit (global basic.qos, with RabbitMQ's semantics) and by the
  * client's channel.flow.
  *
- * <p>Consumers that subscribed under a limit request credit and are served round-robin. A delivery that cannot be sent
+ * <p>Consumers that subscribed under a limit share a {@link SharedCreditPool}. A delivery that cannot be sent
  * is queued in order. This happens if its consumer predates the limit, the limit was lowered, the flow was stopped
  * while it was in flight, or the connection is unwritable.
  *
@@ -24,9 +24,6 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 final class ChannelDeliveryLimiter {
-
-    /** The credit granted at a time when there is no limit, in messages. */
-    private static final int UNLIMITED_GRANT = 1000;
 
     /** @param chunks the retained body of a pre-settled delivery, which is sent even after its consumer's cancellation */
     private record PendingDelivery(ChannelConsumer consumer, Delivery delivery, @Nullable ChunkedBody chunks) {
@@ -45,7 +42,6 @@ final class ChannelDeliveryLimiter {
     private final Collection<ChannelConsumer> consumers;
     private final ChannelConsumeHandler handler;
     private final Runnable resume = this::resume;
-    private final ArrayDeque<ChannelConsumer> awaitingCredit = new ArrayDeque<>(0);
     private final ArrayDeque<PendingDelivery> pending = new ArrayDeque<>(0);
     private final ArrayDeque<PendingDelivery> pendingSettled = new ArrayDeque<>(0);
     private int limit;
@@ -54,7 +50,10 @@ final class ChannelDeliveryLimiter {
     private long noAckDeliveries;
     private boolean awaitsWritable;
     private int unacked;
-    private int granted;
+    
+    /** Null until a consumer shares the limit, and once the channel is released. */
+    private @Nullable SharedCreditPool pool;
+
     private PauseState applied = PauseState.OPEN;
 
     /** @param consumers a live view of the channel's consumers */
@@ -92,10 +91,11 @@ final class ChannelDeliveryLimiter {
     // ---- deliveries
 
     void offer(ChannelConsumer consumer, Delivery delivery) {
-        if (consumer.sharedCredit()) {
-            granted -= consumer.consumeCredit(1);
+        if (pool != null && consumer.sharedCredit()) {
+            pool.onUsed(consumer);
         }
         offerAgain(consumer, delivery);
+        grant();
     }
 
     /** Sends or queues a delivery without consuming credit. */
@@ -173,7 +173,7 @@ final class ChannelDeliveryLimiter {
 
     /** Hot-path variant of {@link #dispatch} that skips the work when nothing can have changed. */
     void dispatchAfterAck() {
-        if (limit > 0 || !pending.isEmpty() || !awaitingCredit.isEmpty()) {
+        if (limit > 0 || !pending.isEmpty() ) {
             dispatch();
         }
     }
@@ -190,6 +190,10 @@ final class ChannelDeliveryLimiter {
     }
 
     void onSubscribed(ChannelConsumer consumer) {
+        if (consumer.sharedCredit()) {
+            pool = pool == null ? new SharedCreditPool(this) : pool;
+            pool.add(consumer);
+        }
         dispatch();
         pause(consumer);
     }
@@ -206,28 +210,30 @@ final class ChannelDeliveryLimiter {
 
     // ---- credit
 
+    boolean isFlowing() {
+        return flowing;
+    }
+
+    /** Returns the deliveries that count against the limit. */
+    int inUse() {
+        return unacked + pending.size();
+    }
+
     void creditWanted(ChannelConsumer consumer) {
-        awaitingCredit.add(consumer);
-        grant();
+        if (pool != null) {
+            pool.onRequested(consumer);
+        }
     }
 
     void creditReturned(ChannelConsumer consumer, int messages) {
-        granted -= consumer.consumeCredit(messages);
-        grant();
+        if (pool != null) {
+            pool.onReturned(consumer, messages);
+        }
     }
 
     private void grant() {
-        while (flowing && !awaitingCredit.isEmpty()) {
-            int messages = UNLIMITED_GRANT;
-            if (limit > 0) {
-                int free = limit - unacked - pending.size() - granted;
-                if (free <= 0) {
-                    return;
-                }
-                messages = Math.max(1, free / awaitingCredit.size());
-            }
-            granted += messages;
-            awaitingCredit.remove().grant(messages);
+        if (pool != null) {
+            pool.distribute();
         }
     }
 
@@ -246,8 +252,9 @@ final class ChannelDeliveryLimiter {
 
     /** Returns the consumer's pending deliveries to their queue and redistributes its credit. */
     void removeConsumer(ChannelConsumer consumer, Amqp091Connection connection) {
-        granted -= consumer.consumeCredit(Integer.MAX_VALUE);
-        awaitingCredit.remove(consumer);
+        if (pool != null && consumer.sharedCredit()) {
+            pool.remove(consumer);
+        }
         pendingSettled.stream().filter(each -> each.consumer == consumer).forEach(PendingDelivery::release);
         pendingSettled.removeIf(each -> each.consumer == consumer);
         for (Iterator<PendingDelivery> each = pending.iterator(); each.hasNext();) {
@@ -262,7 +269,7 @@ final class ChannelDeliveryLimiter {
 
     /** Returns all pending deliveries to their queues when the channel closes. */
     void release(Amqp091Connection connection) {
-        awaitingCredit.clear();
+        pool = null;
         pendingSettled.forEach(PendingDelivery::release);
         pendingSettled.clear();
         while (!pending.isEmpty()) {

@@ -610,6 +610,7 @@ final class StubBrokerSession
         final ConsumerTarget sink;
         final List<Long> written = new ArrayList<>();
         int granted;
+        int advance;
         boolean paused;
         boolean cancelled;
 
@@ -632,6 +633,18 @@ final class StubBrokerSession
         public void cancel(Callback<Void> reply) {
             cancelled = true;
             enqueue(new Cancel(spec.tag()), reply);
+        }
+
+        @Override
+        public void grantInAdvance(int messages) {
+            advance += messages;
+        }
+
+        @Override
+        public void recallCredit() {
+            int unused = advance;
+            advance = 0;
+            sink.onCreditReturned(unused);
         }
 
         @Override
