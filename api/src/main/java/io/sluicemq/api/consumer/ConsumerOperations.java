@@ -39,6 +39,9 @@ public interface ConsumerOperations {
      */
     ReplyAddress openReplyAddress(ConsumerTarget target);
 
+    /** Returns a consumer tag that no other connection receives, even after a restart. */
+    String newConsumerTag();
+
     /** Checks whether any client has this reply address open. */
     void findReplyAddress(String name, Callback<Boolean> callback);
 

@@ -214,6 +214,11 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     @Override
+    public String newConsumerTag() {
+        return "amq.ctag-" + host.config().names().get();
+    }
+
+    @Override
     public ReplyAddress openReplyAddress(ConsumerTarget target) {
         context.loop.assertCurrent();
         DirectReplyAddress address = DirectReplyAddress.open(session, registry, host.newName(), target);

@@ -56,7 +56,6 @@ final class ChannelConsumeHandler {
     private @Nullable DirectReplyToConsumer replies;
     private int prefetch;
     private long lastDeliveryTag;
-    private long lastConsumerNumber;
     /** Tags up to this one may be browsed or revoked from a slow consumer; the client may acknowledge them. */
     private long maxRevokedTag;
     /** Whether a Qpid JMS client has shown that it distinguishes failed from prefetched messages. */
@@ -104,20 +103,12 @@ final class ChannelConsumeHandler {
             failConnection(MethodId.BASIC_CONSUME, "reached maximum (" + limit + ") of consumers per channel");
             return;
         }
-        ShortString name = ShortString.of(tag.isEmpty() ? generatedTag() : tag);
+        ShortString name = ShortString.of(tag.isEmpty() ? connection.session().consumers().newConsumerTag() : tag);
         if (queue.equals(DirectReplyToConsumer.PSEUDO_QUEUE)) {
             consumeReplies(method, name);
         } else {
             subscribe(method, queue, name);
         }
-    }
-
-    private String generatedTag() {
-        String tag;
-        do {
-            tag = "amq.ctag-" + channel.number() + "." + ++lastConsumerNumber;
-        } while (consumers.containsKey(tag));
-        return tag;
     }
 
     private void consumeReplies(ChannelMethod.BasicConsume method, ShortString tag) {

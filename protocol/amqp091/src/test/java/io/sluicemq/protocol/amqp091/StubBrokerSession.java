@@ -704,6 +704,11 @@ final class StubBrokerSession
     }
 
     @Override
+    public String newConsumerTag() {
+        return "amq.ctag-1." + (consumers.size() + 1);
+    }
+
+    @Override
     public ReplyAddress openReplyAddress(ConsumerTarget sink) {
         FakeReplyAddress address = new FakeReplyAddress(sink);
         replyAddresses.add(address);

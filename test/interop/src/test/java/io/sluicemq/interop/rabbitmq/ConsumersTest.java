@@ -362,4 +362,12 @@ class ConsumersTest {
         lab.channel().basicPublish("", queue, null, body);
         assertThat(mailbox.next().getBody()).isEqualTo(body);
     }
+
+    /** After a reconnect, rascal finds the channel for an acknowledgement by the message's consumer tag. */
+    @Test
+    void shouldNotRepeatAGeneratedTagOnAnotherConnection(InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        assertThat(InteropFixture.consume(lab.connect().createChannel(), queue, false).tag())
+                .isNotEqualTo(InteropFixture.consume(lab.connect().createChannel(), queue, false).tag());
+    }
 }
