@@ -29,6 +29,7 @@ import io.sluicemq.base.resource.Holder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,6 +54,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private static final int MAX_DETECTION_BYTES = 512;
 
     private static final int DETECTION_READ_BYTES = 4096;
+    private static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The kernel's TCP state after the peer has half-closed the socket. */
     private static final int TCP_CLOSE_WAIT = 8;
@@ -119,6 +121,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean authenticated;
     private boolean closing;
     private boolean finishing;
+
+    /** Not null while the peer has time to close the socket first. */
+    private Loop.@Nullable Timer linger;
+
     private boolean lastBytesSent;
     private boolean closed;
 
@@ -362,6 +368,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     private void onPeerClosed() {
+        endLinger();
         if (!inputEnded) {
             inputEnded = true;
             notifyEngine(open -> draining = draining || open.peerClosed());
@@ -718,6 +725,21 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
+    @Override
+    public void letPeerCloseFirst() {
+        if (linger == null && !inputEnded && !closing) {
+            linger = loop.schedule(LINGER_NANOS, this::endLinger);
+        }
+    }
+
+    private void endLinger() {
+        if (linger != null) {
+            linger.cancel();
+            linger = null;
+            scheduleFlush();
+        }
+    }
+
     private void onCloseTimeout() {
         if (!closed) {
             LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name(), options.closeTimeout());
@@ -728,6 +750,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** Flushes the remaining output, half-closes the socket and waits for the peer to close. */
     private void finish() {
         if (finishing || lastBytesSent) {
+            return;
+        } else if (linger != null) {
+            adjustReading();
             return;
         }
         finishing = true;

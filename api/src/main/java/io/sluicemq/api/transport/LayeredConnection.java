@@ -60,4 +60,9 @@ public interface LayeredConnection extends TransportConnection {
     default EntryPoint entryPoint() {
         return socket().entryPoint();
     }
+
+    @Override
+    default void letPeerCloseFirst() {
+        socket().letPeerCloseFirst();
+    }
 }

@@ -75,6 +75,9 @@ public interface TransportConnection {
         close();
     }
 
+    /** Makes a later {@link #close} wait briefly for the peer, which could take an early end of stream for an error. */
+    default void letPeerCloseFirst() {}
+
     /** Stops input, and closes once pending output is flushed or a timeout expires. */
     void close();
 

@@ -433,6 +433,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     @Override
     protected void sendCloseResponse() {
+        transport().letPeerCloseFirst(); // the recipient of close-ok closes the socket
         FrameEncoder.connectionCloseOk(out(), version());
     }
 

@@ -16,9 +16,11 @@ import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -352,5 +354,18 @@ class ConnectionsTest {
                 (AMQP.Channel.FlowOk) channel.rpc(new AMQP.Channel.Flow.Builder().active(true).build())
                         .getMethod();
         assertThat(flowing.getActive()).isTrue();
+    }
+
+    /** amqp091-go reports an error if the stream ends before it has processed close-ok. */
+    @Test
+    @Tag("full")
+    void shouldLetTheClientCloseTheSocket(InteropFixture lab) throws Exception {
+        RawAmqp091Client raw = lab.raw();
+        raw.readTimeout(60_000);
+        long start = System.nanoTime();
+        raw.send(0, new AMQP.Connection.Close.Builder().replyCode(AMQP.REPLY_SUCCESS).build());
+        raw.expect(0, AMQP.Connection.CloseOk.class);
+        assertThat(raw.read()).as("the end of the stream").isNull();
+        assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(500));
     }
 }
