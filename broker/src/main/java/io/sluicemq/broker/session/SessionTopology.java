@@ -393,11 +393,17 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(host.noQueue(name));
             return null;
         }
-        if (proxy.queue().isLockedFor(session)) {
+        if (proxy.queue().isLockedFor(session) && !isOwnSubscription(proxy)) {
             callback.onFailure(new BrokerError.Locked(name, host.name()));
             return null;
         }
         return rejectIf(host.partition().checkVisible(BrokerError.Kind.QUEUE, name), callback) ? null : proxy;
+    }
+
+    /** A resource adapter consumes one non-durable subscription on several connections of its user. */
+    private boolean isOwnSubscription(QueueProxy queue) {
+        return session.principal().id().equals(queue.ownership().user()) && queue.spec().role() == QueueRole.CLIENT
+                && !session.isAdmin();
     }
 
     @Override

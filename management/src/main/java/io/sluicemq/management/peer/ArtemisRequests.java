@@ -118,7 +118,7 @@ final class ArtemisRequests {
                 operation == null ? ApiJson.array() : argumentsOf(request.message()));
         Matcher named = RESOURCE.matcher(resource);
         if (named.matches()) {
-            String subject = named.group(2);
+            String subject = brokerName(request, named.group(2));
             return reply(true, named.group(1).equals("queue") ? queue(call, subject) : address(call, subject));
         } else if (!Set.of("broker", "core.server", "jms.server").contains(resource)) {
             throw unsupported("the resource '" + resource + "'");
@@ -253,7 +253,7 @@ final class ArtemisRequests {
         request.require(AdminRole.OPERATOR);
         BrokerAdmin admin = request.admin();
         String host = request.virtualHost();
-        String name = call.text(0);
+        String name = brokerName(request, call.text(0));
         switch (call.name) {
             case "createqueue" -> {
                 return createQueue(call);
@@ -267,18 +267,38 @@ final class ArtemisRequests {
         return call.name.equals("createaddress") ? name : null;
     }
 
-    /** Takes a queue configuration as JSON, or the arguments of two of the older overloads. */
+    /** Removes the prefix of Artemis 1.x, as the Core protocol does, unless a resource has the literal name. */
+    private static String brokerName(PeerRequest request, String name) {
+        String bare = name.replaceFirst("^jms\\.(queue|topic)\\.", "");
+        return bare.equals(name) || request.admin().queue(request.virtualHost(), name).isPresent()
+                || request.admin().address(request.virtualHost(), name).isPresent() ? name : bare;
+    }
+
+    /** Takes a queue configuration as JSON, or the arguments of the older overloads that have a routing type. */
+    private static Map<String, @Nullable Object> queueConfiguration(Call call) {
+        if (call.text(0).startsWith("{")) {
+            return new HashMap<>(ApiJson.plainMap(ApiJson.readRequest(call.text(0).getBytes(UTF_8))));
+        }
+        List<String> parameters = switch (call.arguments.size()) {
+            case 3 -> List.of("address", "name", "routing-type");
+            case 4 -> List.of("address", "name", "durable", "routing-type");
+            case 5 -> List.of("address", "name", "filter-string", "durable", "routing-type");
+            case 8 -> List.of("address", "routing-type", "name", "filter-string", "durable", "max-consumers",
+                    "purge-on-no-consumers");
+            default -> throw unsupported("'createQueue' with " + call.arguments.size() + " arguments");
+        };
+        Map<String, @Nullable Object> given = new HashMap<>();
+        for (int i = 0; i < parameters.size(); i++) {
+            given.put(parameters.get(i), call.text(i));
+        }
+        return given;
+    }
+
     private String createQueue(Call call) {
-        Map<String, @Nullable Object> given = call.text(0).startsWith("{")
-                ? new HashMap<>(ApiJson.plainMap(ApiJson.readRequest(call.text(0).getBytes(UTF_8))))
-                : call.arguments.size() == 8
-                        ? map("address", call.text(0), "routing-type", call.text(1), "name", call.text(2),
-                                "filter-string", call.text(3), "durable", call.text(4), "max-consumers", call.text(5),
-                                "purge-on-no-consumers", call.text(6))
-                        : map("address", call.upTo(3).text(0), "name", call.text(1), "routing-type", call.text(2));
+        Map<String, @Nullable Object> given = queueConfiguration(call);
         String configuration = json(given);
-        String name = Objects.toString(given.remove("name"), "");
-        String address = Objects.toString(given.remove("address"), name);
+        String name = brokerName(call.request, Objects.toString(given.remove("name"), ""));
+        String address = brokerName(call.request, Objects.toString(given.remove("address"), name));
         RoutingType type = RoutingType.valueOf(Objects.toString(given.remove("routing-type"), "MULTICAST"));
         String filter = filters.apply(Objects.toString(given.remove("filter-string"), ""));
         boolean durable = !String.valueOf(given.remove("durable")).equals("false");
@@ -296,6 +316,10 @@ final class ArtemisRequests {
                 new SubscriptionInfo(standalone ? null : address, null, filter.isEmpty() ? null : filter, null, false)
                         .arguments());
         PeerRequest request = call.request;
+        if (request.admin().queue(request.virtualHost(), name).isPresent()) {
+            // WildFly continues a deployment if the error has this code of Artemis.
+            throw new IllegalArgumentException("AMQ229019: queue '" + name + "' already exists");
+        }
         await(request.admin().declareQueue(request.caller(), request.virtualHost(),
                 type == RoutingType.ANYCAST && !standalone ? queue.with(QueueSpec.ANYCAST, true) : queue));
         if (type == RoutingType.MULTICAST) {

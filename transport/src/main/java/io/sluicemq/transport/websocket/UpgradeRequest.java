@@ -11,13 +11,19 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Pattern;
 
-/** The opening handshake of a WebSocket (RFC 6455 §4.2). Extensions such as compression are declined. */
+/** The opening handshake of a WebSocket (RFC 6455 §4.2). It also serves the HTTP upgrade of Core clients. */
 final class UpgradeRequest {
 
     /** Leaves space for a browser's cookies. */
     static final int MAX_BYTES = 16 * 1024;
 
     private static final String KEY_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+
+    private static final String CORE_KEY_SUFFIX = "CF70DEB8-70F9-4FBA-8B4F-DFC3E723B4CD";
+
+    /** The prefix of the key and accept headers, by the protocol that a Core client upgrades to. */
+    private static final Map<String, String> CORE_HEADERS =
+            Map.of("activemq-remoting", "Sec-ActiveMQRemoting-", "hornetq-remoting", "Sec-HornetQRemoting-");
 
     /** In order of preference. */
     private static final List<String> SUBPROTOCOLS =
@@ -37,6 +43,11 @@ final class UpgradeRequest {
 
     private String header(String name) {
         return headers.getOrDefault(name, "");
+    }
+
+    /** Returns whether the protocol's own bytes follow the response, without WebSocket frames. */
+    boolean isCoreUpgrade() {
+        return CORE_HEADERS.containsKey(header("upgrade"));
     }
 
     boolean isUpgrade() {
@@ -60,7 +71,13 @@ final class UpgradeRequest {
                 || (!loopbackPeer && origin.endsWith("://" + header("host").toLowerCase(Locale.ROOT)));
     }
 
+    /** Returns the response. Extensions such as compression are declined. */
     String acceptance() {
+        if (CORE_HEADERS.get(header("upgrade")) instanceof String prefix) {
+            return "HTTP/1.1 101 Switching Protocols\r\nUpgrade: " + header("upgrade") + "\r\nConnection: Upgrade\r\n"
+                    + prefix + "Accept: " + digest(header(prefix.toLowerCase(Locale.ROOT) + "key") + CORE_KEY_SUFFIX)
+                    + "\r\n\r\n";
+        }
         List<String> offered = List.of(header("sec-websocket-protocol").split("[\\s,]+"));
         return "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                 + "Sec-WebSocket-Accept: " + digest(header("sec-websocket-key") + KEY_SUFFIX) + "\r\n"

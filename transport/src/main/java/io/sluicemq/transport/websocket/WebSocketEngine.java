@@ -37,6 +37,10 @@ final class WebSocketEngine implements ProtocolEngine {
 
     private @Nullable ProtocolEngine inner;
     private boolean upgraded;
+
+    /** Whether the protocol uses the socket directly; see {@link UpgradeRequest#isCoreUpgrade}. */
+    private boolean unframed;
+
     private int scannedBytes;
     private boolean peerClosed;
     private boolean draining;
@@ -61,6 +65,12 @@ final class WebSocketEngine implements ProtocolEngine {
         if (!upgraded) {
             upgrade(in);
         }
+        if (unframed) {
+            if (in.isReadable() && (inner != null || detectProtocol(in))) {
+                Objects.requireNonNull(inner).input(in);
+            }
+            return;
+        }
         while (upgraded && connection.acceptsInput() && readFrame(in)) {
             // Each call consumes a header, a control frame or a part of a payload.
         }
@@ -83,7 +93,7 @@ final class WebSocketEngine implements ProtocolEngine {
     }
 
     private void respond(UpgradeRequest request) {
-        if (!request.isUpgrade()) {
+        if (!request.isUpgrade() && !request.isCoreUpgrade()) {
             refuse("426 Upgrade Required\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13",
                     "This port serves messaging protocols. The console is on the HTTP port, 15672 by default.");
         } else if (!request.isOriginAllowed(options.allowedOrigins(), socket.peer().loopback())) {
@@ -95,6 +105,7 @@ final class WebSocketEngine implements ProtocolEngine {
         } else {
             socket.out().writeCharSequence(request.acceptance(), ISO_8859_1);
             upgraded = true;
+            unframed = request.isCoreUpgrade();
         }
     }
 
@@ -187,12 +198,16 @@ final class WebSocketEngine implements ProtocolEngine {
 
     private boolean fail(int status) {
         LOG.debug("{}: Closing the WebSocket with status {}", socket.name(), status);
-        connection.close(status);
+        if (unframed) {
+            socket.close();
+        } else {
+            connection.close(status);
+        }
         return false;
     }
 
     private void deliver() {
-        if (!connection.acceptsInput() || !payload.isReadable() || (inner == null && !detectProtocol())) {
+        if (!connection.acceptsInput() || !payload.isReadable() || (inner == null && !detectProtocol(payload))) {
             return;
         }
         Objects.requireNonNull(inner).input(payload);
@@ -203,19 +218,19 @@ final class WebSocketEngine implements ProtocolEngine {
         }
     }
 
-    private boolean detectProtocol() {
+    private boolean detectProtocol(ByteBuf first) {
         boolean undecided = false;
         for (Protocol protocol : options.protocols()) {
-            Protocol.Match match = protocol.match(payload);
+            Protocol.Match match = protocol.match(first);
             if (match == Protocol.Match.YES) {
                 timeout.cancel();
                 connection.setTextFrames(protocol.hasTextFrames());
-                inner = protocol.open(connection);
+                inner = protocol.open(unframed ? socket : connection);
                 return true;
             }
             undecided |= match == Protocol.Match.NEED_MORE;
         }
-        return (!undecided || payload.readableBytes() > MAX_DETECTION_BYTES)
+        return (!undecided || first.readableBytes() > MAX_DETECTION_BYTES)
                 && fail(WebSocketConnection.UNSUPPORTED_DATA);
     }
 

@@ -233,10 +233,9 @@ final class CoreNames {
     /** Adds {@link CoreHeader#REPLY_NAME} where it is needed. */
     IncomingCoreMessage qualifyReplyTo(IncomingCoreMessage message) {
         if (message.header().property(CoreHeader.REPLY_TO) instanceof String address) {
-            JmsDestination to = CoreDialect.ARTEMIS.parse(address);
-            String name = to == null ? address : to.name();
-            String full = to != null && to.topic() ? resolver.brokerName(to) : queueName(name);
-            if (!full.equals(name)) {
+            JmsDestination to = CoreDialect.parseReplyTo(address);
+            String full = to.topic() ? resolver.brokerName(to) : queueName(to.name());
+            if (!full.equals(to.name())) {
                 return new IncomingCoreMessage(
                         message.address(), message.header().withProperty(CoreHeader.REPLY_NAME, full), message.body());
             }

@@ -87,6 +87,10 @@ abstract class ManagedBroker {
             case CORE -> new ActiveMQJMSConnectionFactory(url());
             case AMQP_1_0 -> new JmsConnectionFactory("amqp://127.0.0.1:" + broker.amqpPort());
         };
+        return connect(factory, user);
+    }
+
+    Connection connect(ConnectionFactory factory, String user) throws JMSException {
         if (factory instanceof AutoCloseable closeable) {
             clients.push(closeable);
         }

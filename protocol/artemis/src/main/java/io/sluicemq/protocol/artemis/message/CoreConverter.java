@@ -85,21 +85,12 @@ final class CoreConverter {
 
     /** Returns the reply destination under the name that other protocols and linked brokers use. */
     static JmsDestination qualifiedReplyTo(CoreHeader header, String address) {
-        JmsDestination to = parseReplyTo(address);
+        JmsDestination to = CoreDialect.parseReplyTo(address);
         boolean generated = to.temporary() || MessageIdAliases.isUuid(to.name());
         // A message that a client has forwarded may still have the name of an earlier destination.
         return generated && header.property(CoreHeader.REPLY_NAME) instanceof String name && name.contains(to.name())
                 ? new JmsDestination(name, to.topic(), to.temporary())
                 : to;
-    }
-
-    private static JmsDestination parseReplyTo(String address) {
-        for (CoreDialect dialect : CoreDialect.values()) {
-            if (dialect.parse(address) instanceof JmsDestination destination) {
-                return destination;
-            }
-        }
-        return new JmsDestination(address, false, false);
     }
 
     static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {

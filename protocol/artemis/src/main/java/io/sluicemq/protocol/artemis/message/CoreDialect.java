@@ -4,6 +4,7 @@ import io.sluicemq.protocol.common.address.JmsDestination;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** The differences in naming between the two families of clients. Messages are stored with the names of Artemis. */
@@ -46,13 +47,19 @@ public enum CoreDialect {
         return null;
     }
 
+    /** Parses a reply address. With {@code enable1xPrefixes}, it has the prefix of either dialect or of both. */
+    public static JmsDestination parseReplyTo(String address) {
+        JmsDestination outer = Objects.requireNonNullElse(ARTEMIS.parse(address), new JmsDestination(address, false, false));
+        return Objects.requireNonNullElse(HORNETQ.parse(outer.name()), outer);
+    }
+
     /** Renames the reserved properties and the reply address for another dialect. */
     Map<String, @Nullable Object> translate(Map<String, @Nullable Object> properties, CoreDialect to) {
         Map<String, @Nullable Object> translated = new LinkedHashMap<>();
         properties.forEach((name, value) -> translated.put(rename(name, to), value));
         if (properties.get(CoreHeader.REPLY_TO) instanceof String address
                 && parse(address) instanceof JmsDestination destination) {
-            translated.put(CoreHeader.REPLY_TO, to.prefixed(destination));
+            translated.put(CoreHeader.REPLY_TO, to.prefixed(to == HORNETQ ? parseReplyTo(address) : destination));
         }
         return translated;
     }
