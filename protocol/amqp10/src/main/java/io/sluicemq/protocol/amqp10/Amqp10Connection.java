@@ -65,6 +65,7 @@ final class Amqp10Connection extends ProtocolConnection {
     private @Nullable PeerLinkInitiator initiator;
     private String container = "";
     private boolean treatsRollbackAsInDoubt;
+    private boolean rabbitMqClient;
     private @Nullable TerminusResolver termini;
     private long peerFrameMax = Amqp10FrameReader.MIN_MAX_FRAME_SIZE;
     /** Indexed by the peer's channel number. */
@@ -141,6 +142,10 @@ final class Amqp10Connection extends ProtocolConnection {
     /** Returns whether the client treats a commit rejected with {@code amqp:transaction:rollback} as in doubt. */
     boolean treatsRollbackAsInDoubt() {
         return treatsRollbackAsInDoubt;
+    }
+
+    boolean isRabbitMqClient() {
+        return rabbitMqClient;
     }
 
     /** Writes a performative without payload. Closes the connection if it exceeds the peer's frame size (§2.8.15). */
@@ -268,6 +273,7 @@ final class Amqp10Connection extends ProtocolConnection {
         }
         container = remoteOpen.getContainerId();
         treatsRollbackAsInDoubt = Amqp10Handshake.product(remoteOpen).equals(QPID_JMS);
+        rabbitMqClient = Amqp10Handshake.isRabbitMqClient(remoteOpen);
         report().setClientProperties(clientProperties(remoteOpen));
         termini = new TerminusResolver(connected, container, options.termini());
         peerChannelMax = remoteOpen.hasChannelMax() ? remoteOpen.getChannelMax() : options.channelMax();

@@ -332,18 +332,21 @@ final class Amqp10Handshake implements ConnectionHandshake {
     }
 
     /**
-     * RabbitMQ's clients require a node name, and select features by RabbitMQ's version numbers. Some of them send no
-     * product name, but all use its hostname syntax. Returns no properties for other clients.
+     * RabbitMQ's clients require a node name, and select features by RabbitMQ's version numbers. Returns no properties
+     * for other clients.
      */
     private Map<Symbol, Object> rabbitMqProperties(Open open) {
-        String product = product(open);
-        boolean rabbitMq = product.isEmpty()
-                ? open.getHostname() != null && open.getHostname().startsWith(VIRTUAL_HOST_PREFIX)
-                : product.startsWith("RabbitMQ");
         String version = login.user().external() == null ? RABBITMQ_FEATURE_LEVEL : RABBITMQ_TOKEN_RENEWAL_LEVEL;
-        return rabbitMq
+        return isRabbitMqClient(open)
                 ? Map.of(Symbol.valueOf("version"), version, Symbol.valueOf("node"), options.containerId())
                 : Map.of();
+    }
+
+    /** Some of RabbitMQ's clients send no product name, but all use its hostname syntax. */
+    static boolean isRabbitMqClient(Open open) {
+        return product(open).isEmpty()
+                ? open.getHostname() != null && open.getHostname().startsWith(VIRTUAL_HOST_PREFIX)
+                : product(open).startsWith("RabbitMQ");
     }
 
     private static boolean has(Symbol @Nullable [] capabilities, Symbol requested) {

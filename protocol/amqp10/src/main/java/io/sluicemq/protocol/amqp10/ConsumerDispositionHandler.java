@@ -65,7 +65,7 @@ final class ConsumerDispositionHandler {
             }
             return;
         }
-        Outcome outcome = outcome(state);
+        Outcome outcome = outcome(isDiscard(state) ? new Rejected() : state);
         if (disposition.getSettled()) {
             link.removeSettled(sent);
             sent.delivery().settle(outcome == null ? defaultOutcome() : outcome);
@@ -76,6 +76,12 @@ final class ConsumerDispositionHandler {
             sent.delivery().settle(outcome, completion);
             completion.seal();
         }
+    }
+
+    /** RabbitMQ's clients send {@code discard(annotations)} as modified, because rejected has no annotations. */
+    private boolean isDiscard(@Nullable DeliveryState state) {
+        return state instanceof Modified modified && modified.isUndeliverableHere()
+                && modified.getMessageAnnotations() != null && link.connection().isRabbitMqClient();
     }
 
     /** Returns null for a non-terminal state. */

@@ -549,9 +549,20 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                     return;
                 }
             }
-            reject(received, transaction, AmqpError.NOT_FOUND, describe(to) + " no longer exists");
+            rejectForDeletion(received, transaction, to);
         }
         replenishCredit();
+    }
+
+    /** RabbitMQ's clients expect the link to end. A JMS producer outlives its destination. */
+    private void rejectForDeletion(
+            @Nullable IncomingDelivery received, @Nullable Transaction transaction, PublishDestination to) {
+        String description = describe(to) + " no longer exists";
+        reject(received, transaction, AmqpError.NOT_FOUND, description);
+        if (node instanceof ResolvedTarget.Fixed && connection().isRabbitMqClient()) {
+            Symbol condition = to.exchange().isEmpty() ? AmqpError.RESOURCE_DELETED : AmqpError.NOT_FOUND;
+            connection().loop().execute(() -> detach(new ErrorCondition(condition, description)));
+        }
     }
 
     private void settleRouted(@Nullable IncomingDelivery received, @Nullable Transaction transaction,

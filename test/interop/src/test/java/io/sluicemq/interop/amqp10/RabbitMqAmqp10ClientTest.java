@@ -2,6 +2,7 @@ package io.sluicemq.interop.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.amqp.AmqpException;
 import com.rabbitmq.client.amqp.Connection;
@@ -12,6 +13,7 @@ import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -95,5 +97,26 @@ class RabbitMqAmqp10ClientTest {
                 .hasMessageContaining("409");
         assertThatThrownBy(() -> management.queue("amq.mine").declare()).hasMessageContaining("403");
         assertThatThrownBy(() -> management.exchangeDelete("amq.topic")).hasMessageContaining("403");
+    }
+
+    @Test
+    void shouldDeadLetterAMessageThatIsDiscardedWithAnnotations(InteropFixture lab) throws Exception {
+        String dead = lab.queue();
+        String queue = lab.queue(Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
+        lab.send(queue, "m", "");
+        try (var _ = connection.consumerBuilder().queue(queue).messageHandler((context, message) -> context
+                .discard(message.body().length == 0 ? Map.of() : Map.of("x-opt-reason", "invalid"))).build()) {
+            InteropFixture.until("the messages are dead-lettered", () -> lab.depth(dead) == 2);
+        }
+    }
+
+    @Test
+    void shouldCloseAPublisherWhoseQueueIsDeleted(InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        Publisher publisher = connection.publisherBuilder().queue(queue).build();
+        management.queueDelete(queue);
+        await().atMost(Duration.ofSeconds(30)).untilAsserted(
+                () -> assertThatThrownBy(() -> publisher.publish(publisher.message(new byte[1]), _ -> {}))
+                        .isInstanceOf(AmqpException.AmqpEntityDoesNotExistException.class));
     }
 }
