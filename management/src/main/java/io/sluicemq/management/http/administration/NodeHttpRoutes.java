@@ -36,6 +36,7 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         return List.of(
                 get("/api/nodes", "All nodes (only this broker)", call -> ApiJson.array().add(node(call))),
                 get("/api/nodes/{name}", "This broker", this::namedNode),
+                get("/api/nodes/{name}/memory", "The heap of this broker, in bytes", this::memory),
                 get("/api/cluster-name", "The broker's name", _ -> ApiJson.object().put("name", server.nodeName())),
                 get("/api/version", "The version of RabbitMQ's API", _ -> ApiJson.value(RABBITMQ_API_VERSION)),
                 get("/api/feature-flags", "RabbitMQ's feature flags that apply", _ -> featureFlags()),
@@ -81,7 +82,17 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         return node(call);
     }
 
-    /** The two Erlang statistics are 0, because rabbitmqadmin 2 requires them. */
+    /** RabbitMQ's other categories describe the Erlang runtime. */
+    private JsonNode memory(ApiRequest call) {
+        long used = namedNode(call).path("mem_used").asLong();
+        long allocated = Math.max(used, Runtime.getRuntime().totalMemory());
+        ObjectNode json = ApiJson.object();
+        json.putObject("memory").put("other_system", used).put("allocated_unused", allocated - used)
+                .put("strategy", "allocated").putObject("total").put("erlang", used).put("allocated", allocated);
+        return json;
+    }
+
+    /** The Erlang statistics are 0, because RabbitMQ's tools require them. */
     private ObjectNode node(ApiRequest call) {
         Runtime runtime = Runtime.getRuntime();
         Optional<ServerMetricsSnapshot.JournalMetrics> journal = call.await(server.metrics()).journal();
@@ -97,6 +108,7 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 .put("rates_mode", "basic")
                 .put("run_queue", 0)
                 .put("proc_total", 0)
+                .put("proc_used", 0)
                 .put("mem_used", runtime.totalMemory() - runtime.freeMemory())
                 .put("mem_limit", runtime.maxMemory())
                 .put("mem_alarm", alarm.filter(ResourceAlarmView::memory).isPresent())

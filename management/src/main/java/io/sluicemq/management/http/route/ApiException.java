@@ -21,7 +21,8 @@ public final class ApiException extends RuntimeException {
     public ApiException(int status, String error, @Nullable String reason) {
         this(status, error, reason, switch (error) {
             case "busy" -> Map.of("Retry-After", "1");
-            case "not_authorised" -> Map.of("WWW-Authenticate", "Basic realm=\"SluiceMQ\"");
+            // Nagios' checks send their credentials only to this realm.
+            case "not_authorised" -> Map.of("WWW-Authenticate", "Basic realm=\"RabbitMQ Management\"");
             default -> Map.of();
         });
     }
