@@ -1,5 +1,6 @@
 package io.sluicemq.api.message;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -113,5 +114,16 @@ public record PortableMessage(
     /** Returns the priority within the JMS range. */
     public int jmsPriority() {
         return priority == null ? DEFAULT_JMS_PRIORITY : Math.min(priority, MAX_JMS_PRIORITY);
+    }
+
+    /**
+     * Returns the headers for a protocol without annotations, in a new map. They include the annotations, such as an
+     * AMQP 0-9-1 header {@code x-request-id}, except those that a receiver may ignore (AMQP 1.0 §3.2.10).
+     */
+    public Map<String, @Nullable Object> headersWithAnnotations() {
+        Map<String, @Nullable Object> all = new LinkedHashMap<>(annotations);
+        all.keySet().removeIf(name -> name.startsWith("x-opt-"));
+        all.putAll(headers);
+        return all;
     }
 }

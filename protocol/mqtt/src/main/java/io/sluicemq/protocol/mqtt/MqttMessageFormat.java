@@ -25,6 +25,7 @@ import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsMessageIds;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -181,8 +182,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
                 DataTypeCodec.writeBinary(out.writeByte(PacketProperties.CORRELATION_DATA), data);
             }
         }
-        source.headers().forEach((name, value) -> {
-            Object field = FieldValueConverter.toField(value, 1);
+        source.headersWithAnnotations().forEach((name, value) -> {
+            Object field = value instanceof Instant time ? (Object) time.toEpochMilli() : FieldValueConverter.toField(value, 1);
             if (field instanceof String || field instanceof Number || field instanceof Boolean) {
                 writeStrings(out, PacketProperties.USER, name, field.toString());
             } else if (field instanceof UnsignedInteger number) {

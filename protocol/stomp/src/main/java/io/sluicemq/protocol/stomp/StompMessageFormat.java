@@ -193,13 +193,19 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     private static ForeignMessageCache.Converted<StompHeader> fromPortable(Message message, PortableMessage source) {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(source);
         Map<String, String> headers = new LinkedHashMap<>();
-        source.headers().forEach((name, value) -> put(headers, name, RESERVED.contains(name) ? null : value));
+        source.headersWithAnnotations().forEach((name, value) -> put(headers, name, RESERVED.contains(name) ? null : value));
         TEXT_PROPERTIES.forEach((property, name) -> put(headers, name, source.get(property)));
         put(headers, "content-type", content.contentType());
         put(headers, "correlation-id", JmsMessageIds.correlationId(source.get(Property.CORRELATION_ID)));
         put(headers, "priority", source.priority());
         put(headers, "persistent", message.durable() ? true : null);
         put(headers, "expires", source.get(Property.EXPIRY_TIME));
+        if (message.ttlMillis() != Message.NO_TTL && !headers.containsKey("expires")) {
+            put(headers, "expiration", message.ttlMillis());
+        }
+        if (!headers.containsKey("app-id")) {
+            put(headers, "app-id", headers.remove(PortableMessage.APP_ID));
+        }
         put(headers, "timestamp", source.get(Property.CREATION_TIME));
         put(headers, JmsRules.USER_ID, JmsRules.userName(source.get(Property.USER_ID)));
         put(headers, USER_ID, headers.get(JmsRules.USER_ID));

@@ -133,9 +133,7 @@ public final class OpenWireConverter {
     }
 
     private static Map<String, @Nullable Object> headers(PortableMessage source, JmsMessageType type) {
-        Map<String, @Nullable Object> headers = new LinkedHashMap<>(source.annotations());
-        headers.keySet().removeIf(name -> name.startsWith("x-opt-"));
-        headers.putAll(source.headers());
+        Map<String, @Nullable Object> headers = source.headersWithAnnotations();
         boolean typeSuffices = type != JmsMessageType.BYTES || JmsMessageType.declaredBy(source) != null;
         HEADERS.forEach((property, name) -> {
             if (source.text(property) instanceof String text && !(property == Property.CONTENT_TYPE && typeSuffices)) {
