@@ -33,8 +33,12 @@ public interface TransportConnection {
      */
     default void onCommandsRead(int count) {}
 
-    /** Reports whether the output ends within a frame, for a transport that sends each frame as one message. */
-    default void setFrameIncomplete(boolean incomplete) {}
+    /**
+     * Reports whether the output ends within a frame, for a transport that sends each frame as one message.
+     *
+     * @param text whether the whole frame is valid UTF-8
+     */
+    default void setFrameIncomplete(boolean incomplete, boolean text) {}
 
     /** Returns whether each call of {@link #out} starts a new message; see {@link Protocol#hasTextFrames}. */
     default boolean preservesFrames() {

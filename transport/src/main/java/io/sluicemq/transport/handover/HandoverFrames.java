@@ -46,6 +46,9 @@ final class HandoverFrames {
     /** Like {@link #OUTPUT}, but the protocol's frame continues. */
     static final int PARTIAL_OUTPUT = 8;
 
+    /** Like {@link #PARTIAL_OUTPUT}, for a frame that is valid UTF-8. */
+    static final int PARTIAL_TEXT = 9;
+
     /** Also the length of a proof. */
     static final int NONCE_BYTES = 32;
 
@@ -87,7 +90,7 @@ final class HandoverFrames {
         Frame frame = read(in, Integer.MAX_VALUE);
         if (frame != null) {
             client.out().writeBytes(frame.body());
-            client.setFrameIncomplete(frame.type() == PARTIAL_OUTPUT);
+            client.setFrameIncomplete(frame.type() != OUTPUT, frame.type() == PARTIAL_TEXT);
         }
         return frame != null;
     }

@@ -72,8 +72,13 @@ abstract class ShardConnection extends ForwardingEngine implements LayeredConnec
     }
 
     @Override
-    public void setFrameIncomplete(boolean incomplete) {
-        socket.setFrameIncomplete(incomplete);
+    public void setFrameIncomplete(boolean incomplete, boolean text) {
+        socket.setFrameIncomplete(incomplete, text);
+    }
+
+    @Override
+    public boolean preservesFrames() {
+        return socket.preservesFrames();
     }
 
     @Override

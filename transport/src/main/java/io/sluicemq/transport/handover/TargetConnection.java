@@ -54,6 +54,7 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     private boolean draining;
     private boolean preservesFrames;
     private boolean frameIncomplete;
+    private boolean frameIsText;
 
     /** The protocol's current frame, if frames are preserved. Not null only while a flush is scheduled. */
     private @Nullable ByteBuf frame;
@@ -272,12 +273,19 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     }
 
     @Override
-    public void setFrameIncomplete(boolean incomplete) {
+    public void setFrameIncomplete(boolean incomplete, boolean text) {
         frameIncomplete = incomplete;
+        frameIsText = text;
+    }
+
+    @Override
+    public boolean preservesFrames() {
+        return preservesFrames;
     }
 
     private void send(ByteBuf bytes) {
-        HandoverFrames.write(socket, frameIncomplete ? HandoverFrames.PARTIAL_OUTPUT : HandoverFrames.OUTPUT, bytes);
+        int partial = frameIsText ? HandoverFrames.PARTIAL_TEXT : HandoverFrames.PARTIAL_OUTPUT;
+        HandoverFrames.write(socket, frameIncomplete ? partial : HandoverFrames.OUTPUT, bytes);
         bytes.clear();
     }
 

@@ -45,6 +45,7 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
 
     private boolean textFrames;
     private boolean frameIncomplete;
+    private boolean frameIsText;
     private boolean fragmented;
     private boolean paused;
     private boolean inputEnded;
@@ -61,8 +62,9 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
     }
 
     @Override
-    public void setFrameIncomplete(boolean incomplete) {
+    public void setFrameIncomplete(boolean incomplete, boolean text) {
         frameIncomplete = incomplete;
+        frameIsText = text;
     }
 
     @Override
@@ -133,7 +135,7 @@ final class WebSocketConnection implements LayeredConnection, StagedOutput {
     private void send(ByteBuf bytes) {
         if (bytes.isReadable() && !closed) {
             boolean last = !textFrames || !frameIncomplete;
-            boolean text = textFrames && last && !fragmented && isUtf8(bytes);
+            boolean text = textFrames && !fragmented && (last ? isUtf8(bytes) : frameIsText);
             writeFrame((last ? FINAL : 0) | (fragmented ? CONTINUATION : text ? TEXT : BINARY), bytes);
             fragmented = !last;
         }

@@ -203,12 +203,16 @@ final class StompConnection extends ProtocolConnection {
 
     /** @param headers names and values; a header whose value is null is omitted */
     void send(String command, @Nullable String... headers) {
+        sendWithBody(command, "", headers);
+    }
+
+    private void sendWithBody(String command, String body, @Nullable String... headers) {
         if (phase() != Phase.CLOSED) {
             StringBuilder frame = new StringBuilder(command).append('\n');
             for (int i = 0; i < headers.length; i += 2) {
                 version.appendHeader(frame, String.valueOf(headers[i]), headers[i + 1]);
             }
-            out().writeCharSequence(frame.append("\n\0"), UTF_8);
+            out().writeCharSequence(frame.append('\n').append(body).append('\0'), UTF_8);
         }
     }
 
@@ -288,8 +292,9 @@ final class StompConnection extends ProtocolConnection {
     }
 
     private void sendError(String reason) {
-        send("ERROR", "message", reason, "receipt-id", error == null ? null : lastReceipt,
-                "version", channel == null ? "1.0,1.1,1.2" : null);
+        String body = reason.replace('\0', ' '); // that byte would end the frame
+        sendWithBody("ERROR", body, "message", reason, "receipt-id", error == null ? null : lastReceipt,
+                "version", channel == null ? "1.0,1.1,1.2" : null, "content-type", "text/plain;charset=utf-8");
     }
 
     @Override

@@ -185,14 +185,15 @@ final class StompConsumer extends CreditedConsumer {
         // JMS clients on STOMP take a message without a length for text.
         boolean hasLength = !converted.header().text() || large || hasZeroByte(body);
         ByteBuf out = connection.out();
-        out.writeCharSequence(head(delivery, id, converted.header(), hasLength ? length : -1), UTF_8);
+        StringBuilder head = head(delivery, id, converted.header(), hasLength ? length : -1);
         Runnable onWritten = track(delivery, id, length, large);
         if (large) {
-            connection.write(FramedBody.whole(new byte[0], () -> {
+            connection.write(FramedBody.whole(head.toString().getBytes(UTF_8), () -> {
                 onWritten.run();
                 return new byte[] {0};
             }), chunks, body);
         } else {
+            out.writeCharSequence(head, UTF_8);
             out.writeBytes(body.bytes(), body.from(), length).writeByte(0);
             onWritten.run();
         }

@@ -165,7 +165,7 @@ final class StompSubscriptions {
                 : null;
     }
 
-    /** A durable subscription is deleted only if the frame repeats the headers that made it durable. */
+    /** Ignores an unknown ID. A durable subscription is deleted only if the frame repeats the headers that made it durable. */
     void unsubscribe(StompFrame frame, StompRequest request) {
         String id = frame.header("id") instanceof String given ? given : idOf(frame.header("destination"));
         List<StompConsumer> consumers = subscriptions.getOrDefault(id, List.of());
@@ -173,9 +173,6 @@ final class StompSubscriptions {
         SubscriptionIdentity durable = durableIdentity(frame, first == null ? null : first.destination);
         boolean toTopic = first == null || SubscriptionQueueName.isDurable(first.source.queue())
                 || first.source.queue().equals(frame.header("x-queue-name"));
-        if (first == null && durable == null) {
-            throw new StompException("no subscription '" + id + "'");
-        }
         close(id, request, () -> {
             if (durable != null && toTopic) {
                 destinations.deleteSubscription(first == null ? durable.queueName() : first.source.queue(), request);

@@ -351,7 +351,7 @@ class StompDialectTest extends StompTestBase {
         "SUBSCRIBE | /topic/t | ack | never | 'ack'",
         "SUBSCRIBE | /topic/t | activemq.subscriptionName | d | client-id",
         "SUBSCRIBE | /topic/t | activemq.retroactive | true | activemq.retroactive",
-        "SUBSCRIBE | /exchange/missing | | | missing", "UNSUBSCRIBE | /topic/t | | | no subscription",
+        "SUBSCRIBE | /exchange/missing | | | missing",
         "PUBLISH | /topic/t | | | unknown command"})
     void shouldNameTheCauseOfAnError(String command, String destination, String header, String value, String cause)
             throws Exception {
@@ -359,5 +359,24 @@ class StompDialectTest extends StompTestBase {
         assertThatThrownBy(
                 () -> client.call(command, "destination", destination, "id", "s", String.valueOf(header), value))
                 .hasMessageContaining(cause);
+    }
+
+    @Test
+    void shouldIgnoreAnUnsubscribeOfAnUnknownId() throws Exception {
+        StompClient client = connect();
+        String queue = lab.queue();
+        client.subscribe("s", "/queue/" + queue);
+        client.call("UNSUBSCRIBE", "id", "unknown");
+        lab.send(queue, "m");
+        expect(client, "s", "m");
+    }
+
+    @Test
+    void shouldDeliverTheApplicationIdAndExpirationOfAmqp091() throws Exception {
+        StompClient client = connect();
+        String queue = lab.queue();
+        client.subscribe("s", "/queue/" + queue);
+        lab.send(queue, new AMQP.BasicProperties.Builder().appId("shop").expiration("600000").build(), "m");
+        assertThat(expect(client, "s", "m").headers()).containsEntry("app-id", "shop").containsEntry("expiration", "600000");
     }
 }

@@ -147,7 +147,8 @@ class StompFramingTest extends StompTestBase {
         Socket socket = dial(CONNECT + "BEGIN\ntransaction:t\n\n\0SEND\ntransaction:t\ndestination:/queue/" + full
                 + "\n\n2\0COMMIT\ntransaction:t\n\n\0PUBLISH\n\n\0");
         read(socket, "CONNECTED");
-        assertThat(read(socket, "ERROR").header("message")).contains("unknown command");
+        var error = read(socket, "ERROR");
+        assertThat(error.header("message")).contains("unknown command").isEqualTo(error.text());
     }
 
     private static String sends(String queue, int count) {

@@ -1,6 +1,7 @@
 package io.sluicemq.interop.stomp;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.interop.shard.ShardedBrokers;
@@ -143,14 +144,16 @@ class WebSocketTest extends StompTestBase {
                     .buildAsync(URI.create("ws://127.0.0.1:" + port), new Collector(messages)).get();
             try {
                 String send = "SEND\ndestination:/queue/" + queue + "\n\n%s\0";
-                String large = "\0".repeat(1 << 20);
+                String large = "\0".repeat(1 << 20) + "\u00c3"; // only its last byte is invalid
+                String largeText = "\u20ac".repeat(100_000);
                 socket.sendBinary(
                         ByteBuffer.wrap((CONNECT + send.formatted("text") + send.formatted("\u00ff")
                                 + send.replace("\n\n", "\ncontent-length:" + large.length() + "\n\n").formatted(large)
+                                + send.formatted(new String(largeText.getBytes(UTF_8), ISO_8859_1))
                                 + "SUBSCRIBE\nid:1\ndestination:/queue/" + queue + "\n\n\0").getBytes(ISO_8859_1)),
                         true).get();
                 assertThat(messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).startsWith("text:CONNECTED");
-                for (String expected : List.of("text:text", "binary:\u00ff", "binary:" + large)) {
+                for (String expected : List.of("text:text", "binary:\u00ff", "binary:" + large, "text:" + largeText)) {
                     String message = messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
                     assertThat(message.replaceFirst("(?s)MESSAGE\n.*?\n\n", "").equals(expected + "\0")).isTrue();
                 }

@@ -20,7 +20,7 @@ final class FramedOutput {
     /** Requests are not processed while more responses than this wait behind a body. */
     private static final int MAX_HELD_BYTES = 64 * 1024;
 
-    private record Item(FramedBody frames, OutgoingBody body, int length, ByteBuf following) {}
+    private record Item(FramedBody frames, OutgoingBody body, int length, ByteBuf following, @Nullable TextScan scan) {}
 
     private final ProtocolConnection connection;
     private final ArrayDeque<Item> items = new ArrayDeque<>(0);
@@ -42,8 +42,8 @@ final class FramedOutput {
         if (isHeld()) {
             connection.pauses().add(WaitReason.OUTPUT);
         }
-        items.addLast(new Item(frames, body, body.remainingBytes(), Unpooled.buffer(0)));
-        connection.transport().setFrameIncomplete(true);
+        TextScan scan = connection.transport().preservesFrames() ? new TextScan() : null;
+        items.addLast(new Item(frames, body, body.remainingBytes(), Unpooled.buffer(0), scan));
         connection.output().setHeld(true);
         pump();
     }
@@ -72,6 +72,10 @@ final class FramedOutput {
 
     /** Returns false if the next bytes are being read. */
     private boolean writePart(Item item) {
+        TextScan scan = item.scan();
+        if (scan != null && !scan.advance(item.body(), connection.loop(), this::pump)) {
+            return false;
+        }
         int remaining = item.body().remainingBytes();
         int size = missingBytes > 0 ? missingBytes : Math.min(item.frames().frameBytes, remaining);
         ByteBuffer part = item.body().next(Math.min(size, OutputScheduler.SLICE_BYTES));
@@ -88,7 +92,7 @@ final class FramedOutput {
         if (missingBytes == 0) {
             out.writeBytes(item.frames().suffix(size == remaining));
         }
-        connection.transport().setFrameIncomplete(item.body().remainingBytes() > 0);
+        connection.transport().setFrameIncomplete(item.body().remainingBytes() > 0, scan != null && scan.isText());
         return true;
     }
 

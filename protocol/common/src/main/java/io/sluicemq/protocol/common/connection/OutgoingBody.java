@@ -45,7 +45,7 @@ public final class OutgoingBody {
         this.converted = chunks instanceof ConvertedBody body ? body : null;
         if (chunks == null) {
             reader = null;
-            heap = ByteBuffer.wrap(data.bytes(), data.from(), data.length());
+            heap = ByteBuffer.wrap(data.bytes(), data.from(), data.length()).slice();
             hold = connection.session().holdOutput(data.bytes());
             return;
         }
@@ -77,15 +77,28 @@ public final class OutgoingBody {
 
     /** Returns the next 1 to {@code maxBytes} bytes, which the caller must write at once, or null if they are being read. */
     public @Nullable ByteBuffer next(int maxBytes) {
-        ByteBuffer part;
-        if (reader == null) {
-            part = heap.slice(heap.position(), Math.min(maxBytes, heap.remaining()));
-            heap.position(heap.position() + part.remaining());
-        } else {
-            part = reader.readToCopy(maxBytes);
-        }
+        ByteBuffer part = read(maxBytes);
         connection.onBodyBytesSent(Objects.requireNonNullElse(part, EMPTY).remaining());
         return part;
+    }
+
+    /** Like {@link #next}, for bytes that are only inspected before a {@link #rewind}. */
+    @Nullable
+    ByteBuffer read(int maxBytes) {
+        if (reader != null) {
+            return reader.readToCopy(maxBytes);
+        }
+        ByteBuffer part = heap.slice(heap.position(), Math.min(maxBytes, heap.remaining()));
+        heap.position(heap.position() + part.remaining());
+        return part;
+    }
+
+    void rewind() {
+        if (reader == null) {
+            heap.rewind();
+        } else {
+            reader.seek(converted == null ? 0 : converted.offset());
+        }
     }
 
     /** May be called repeatedly. */

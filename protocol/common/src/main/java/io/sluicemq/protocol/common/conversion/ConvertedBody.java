@@ -29,6 +29,11 @@ public final class ConvertedBody implements ChunkedBody {
         return reader;
     }
 
+    /** Returns the position at which its reader starts. */
+    public int offset() {
+        return offset;
+    }
+
     public boolean isOpened() {
         return opened;
     }
