@@ -142,6 +142,16 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
         throw new IllegalStateException("a link does not use shared credit");
     }
 
+    @Override
+    public void grantInAdvance(int messages) {
+        throw new IllegalStateException("a link does not use shared credit");
+    }
+
+    @Override
+    public void recallCredit() {
+        throw new IllegalStateException("a link does not use shared credit");
+    }
+
     private <T extends @Nullable Object> void request(Callback<T> callback, Consumer<CrossLoopCallback<T>> task) {
         proxy.run(loop, () -> task.accept(new CrossLoopCallback<>(loop, callback)));
     }

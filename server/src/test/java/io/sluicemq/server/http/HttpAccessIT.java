@@ -91,7 +91,7 @@ class HttpAccessIT {
                 }
                 HttpTestClient.Response refused = nobody.send(method.toUpperCase(java.util.Locale.ROOT), filled, "{}");
                 assertThat(refused.status()).as(method + " " + path).isEqualTo(401);
-                assertThat(refused.header("WWW-Authenticate")).startsWith("Basic ");
+                assertThat(refused.header("WWW-Authenticate")).isEqualTo("Basic realm=\"RabbitMQ Management\"");
                 assertThat(wrong.send(method.toUpperCase(java.util.Locale.ROOT), filled, "{}").status())
                         .as(method + " " + path).isEqualTo(401);
             }));
