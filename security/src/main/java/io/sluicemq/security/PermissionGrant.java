@@ -120,6 +120,11 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
                 pattern -> pattern.coversTopics && pattern.coversKeys && pattern.mayMatchSomeOf(bindingKey));
     }
 
+    @Override
+    public List<String> readTopicPatterns() {
+        return read.stream().flatMap(pattern -> pattern.topicWildcards().stream()).toList();
+    }
+
     private boolean allowsTopic(Permission permission, String key) {
         return anyPattern(permission, pattern -> pattern.coversTopics && pattern.coversKeys
                 && (permission == Permission.READ ? pattern.matchesAllOf(key) : pattern.matches(key)));

@@ -213,6 +213,11 @@ public final class ResourceNamePattern {
         };
     }
 
+    /** Returns its wildcard form, if it has one and covers topics. */
+    Optional<String> topicWildcards() {
+        return regex == null && !hasVariables && coversTopics ? Optional.of(wildcards.toString()) : Optional.empty();
+    }
+
     private static String quoted(String word) {
         StringBuilder quoted = new StringBuilder();
         for (char c : word.toCharArray()) {

@@ -51,4 +51,9 @@ record PermissionUnion(List<VirtualHostPermissions> parts) implements VirtualHos
     public boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
         return parts.stream().anyMatch(part -> part.mayAllowSomeMatching(permission, bindingKey));
     }
+
+    @Override
+    public List<String> readTopicPatterns() {
+        return parts.stream().flatMap(part -> part.readTopicPatterns().stream()).toList();
+    }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.api.auth;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,5 +81,10 @@ public interface VirtualHostPermissions {
     /** Returns whether the permission may cover some name that a binding key matches. True if that is uncertain. */
     default boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
         return allows(permission, bindingKey);
+    }
+
+    /** Returns the wildcard patterns that may grant reading topics. Only {@link #allowsKey} decides whether they do. */
+    default List<String> readTopicPatterns() {
+        return List.of();
     }
 }

@@ -29,9 +29,14 @@ public interface ResumableSession {
      * A binding key of {@code amq.topic}, in which {@code #} can only be the last word.
      *
      * @param group the name under which sessions share the messages; empty if this session receives all of them
-     * @param options stored for the protocol
+     * @param options MQTT's subscription options, whose two lowest bits are the QoS
      */
     record Subscription(String group, String key, long options) {
+        /** Returns whether it receives messages while its session has no connection. */
+        public boolean collectsOffline() {
+            return (options & 3) != 0;
+        }
+
         /** Returns whether a binding key of this form matches a routing key. */
         public static boolean matches(String key, String topic) {
             int at = 0;
@@ -84,6 +89,12 @@ public interface ResumableSession {
 
     /** Returns whether the user may receive the messages of a topic. */
     boolean mayRead(String topic);
+
+    /** Returns whether the user may have a subscription. One without a group is narrowed to the readable topics. */
+    boolean maySubscribe(Subscription subscription);
+
+    /** Removes the bindings of the session's queue that its subscriptions do not need under the current permissions. */
+    void removeStaleBindings(Runnable done);
 
     /** Returns whether {@link #publishOnce} has stored a message with this ID, which has not been released. */
     boolean isReceived(int id);

@@ -18,6 +18,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,11 @@ public final class QueueConsumerOperations {
         windowBytes = bytes;
     }
 
+    /** Selects the topics that a session's queue collects while it has no consumer. */
+    public void setOfflineTopics(Predicate<String> topics) {
+        queue.enqueueHandler.offlineTopics = topics;
+    }
+
     /** Adds a consumer; returns the error, or null on success. */
     public @Nullable BrokerError subscribe(QueueConsumer consumer) {
         queue.loop().assertCurrent();
@@ -63,6 +69,7 @@ public final class QueueConsumerOperations {
         }
         queue.consumers.add(consumer);
         queue.enqueueHandler.awaitsFirstConsumer = false;
+        setOfflineTopics(_ -> true); // the subscriptions may change from now on
         queue.slowConsumers.onConsumerAdded(consumer);
         count(consumer, 1);
         queue.expiryTimer.stop();

@@ -5,6 +5,7 @@ import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -22,13 +23,17 @@ import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.vhost.ClientSession;
 import io.sluicemq.broker.vhost.ClientSessionRegistry;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +42,9 @@ import org.jspecify.annotations.Nullable;
 final class ServerResumableSession implements ResumableSession {
     /** Keeps the protocol's values apart from subscriptions and received IDs. */
     private static final String PROTOCOL = "p";
+
+    /** Marks a session whose bindings may differ from its filters; see {@link ReadableTopics}. */
+    private static final String NARROWED = "n";
 
     private final ServerSession session;
     private final Authorizer authorizer;
@@ -85,15 +93,29 @@ final class ServerResumableSession implements ResumableSession {
     }
 
     @Override
+    public boolean maySubscribe(Subscription subscription) {
+        return subscription.group().isEmpty() ? !bindingKeysOf(subscription).isEmpty() : mayRead(subscription.key());
+    }
+
+    private List<String> bindingKeysOf(Subscription subscription) {
+        return ReadableTopics.of(subscription.key(), authorizer);
+    }
+
+    @Override
     public void subscribe(Subscription subscription, Callback<@Nullable Void> callback) {
         String name = ClientSession.nameOf(subscription);
         String queue = queueOf(subscription);
-        if (Callback.rejectIf(authorizer.bindFrom(TOPIC_EXCHANGE, subscription.key()), callback)) {
+        List<String> keys = bindingKeysOf(subscription);
+        boolean narrowed = !keys.contains(subscription.key());
+        if (keys.isEmpty() || (narrowed && !subscription.group().isEmpty())) {
+            callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, TOPIC_EXCHANGE));
             return;
+        } else if (narrowed && !state.values().containsKey(NARROWED)) {
+            state.put(context, NARROWED, 0, 0, 0);
         }
         Long stored = state.values().get(name).getOrNull();
         if (stored != null && stored == subscription.options()
-                && host.table().hasBinding(TOPIC_EXCHANGE, queue, subscription.key())) {
+                && keys.stream().allMatch(key -> host.table().hasBinding(TOPIC_EXCHANGE, queue, key))) {
             callback.onSuccess(null);
             return;
         }
@@ -106,20 +128,49 @@ final class ServerResumableSession implements ResumableSession {
         }
         boolean durable = shared || state.durable;
         // The binding is durable first, so that a stored subscription never lacks it.
-        session.topology().declareAuthorized(
+        bindAll(
                 new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of(),
                         QueueRole.SESSION),
-                Ownership.subscription(session.principal().id()),
-                new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
-                Callback.of(_ -> {
+                keys.iterator(),
+                Callback.then(() -> {
                     state.put(context, name, subscription.options(), 0, 0);
                     whenDurable(() -> callback.onSuccess(null));
                 }, error -> {
                     if (joins) {
                         onHomeLoop(registry -> registry.leave(queue));
                     }
-                    callback.onFailure(error);
+                    if (narrowed) {
+                        removeStaleBindings(() -> callback.onFailure(error));
+                    } else {
+                        callback.onFailure(error);
+                    }
                 }));
+    }
+
+    private void bindAll(QueueSpec queue, Iterator<String> keys, Callback<@Nullable Void> callback) {
+        session.topology().declareAuthorized(queue, Ownership.subscription(session.principal().id()),
+                new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, keys.next()), Callback.of(_ -> {
+                    if (keys.hasNext()) {
+                        context.loop.execute(() -> bindAll(queue, keys, callback));
+                    } else {
+                        callback.onSuccess(null);
+                    }
+                }, callback::onFailure));
+    }
+
+    @Override
+    public void removeStaleBindings(Runnable done) {
+        Set<String> needed = new HashSet<>();
+        subscriptions().stream().filter(each -> each.group().isEmpty()).forEach(each -> needed.addAll(bindingKeysOf(each)));
+        Completion all = Completion.of(context.loop, _ -> whenDurable(done));
+        for (Binding binding : host.table().bindingsToQueue(state.queue)) {
+            if (binding.source().equals(TOPIC_EXCHANGE) && !needed.contains(binding.routingKey())) {
+                all.addPending();
+                CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> all.succeed(context.loop)));
+                host.change(context.loop, topology -> topology.unbind(session, binding.toSpec(), response));
+            }
+        }
+        all.seal();
     }
 
     @Override
@@ -128,6 +179,14 @@ final class ServerResumableSession implements ResumableSession {
         String queue = queueOf(subscription);
         boolean existed = state.values().containsKey(name);
         state.remove(context, name);
+        if (subscription.group().isEmpty() && state.values().containsKey(NARROWED)) {
+            if (existed) {
+                removeStaleBindings(done); // several filters may need the same binding
+            } else {
+                done.run();
+            }
+            return;
+        }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
         host.change(context.loop, topology -> {
             if (subscription.group().isEmpty()) {

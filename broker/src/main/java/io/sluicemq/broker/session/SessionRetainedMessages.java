@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
@@ -11,6 +12,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.SessionQueues;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -76,14 +78,30 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
 
         @Override
         public void read(Callback<Batch> callback) {
-            if (!owner.authorizer.mayReadTopics(key)) {
+            if (ReadableTopics.of(key, owner.authorizer).isEmpty()) {
                 callback.onSuccess(new Batch(List.of(), null));
                 return;
             }
+            Callback<Batch> filtered = Callback.of(batch -> callback.onSuccess(readable(batch)), callback::onFailure);
             // A message that another loop routed before the subscription existed may still be in flight.
-            owner.session.runOn(store, callback, (queue, response) -> store.home().afterAllLoops(() -> cursor.read(
+            owner.session.runOn(store, filtered, (queue, response) -> store.home().afterAllLoops(() -> cursor.read(
                     Callback.of(batch -> response.done(queue.loop(), batch),
                             error -> response.failed(queue.loop(), error)))));
+        }
+
+        private Batch readable(Batch batch) {
+            if (owner.authorizer.mayReadTopics(key)) {
+                return batch;
+            }
+            List<Message> allowed = new ArrayList<>();
+            for (Message message : batch.messages()) {
+                if (owner.authorizer.mayReadTopics(message.routingKey())) {
+                    allowed.add(message);
+                } else {
+                    message.releaseBody();
+                }
+            }
+            return new Batch(allowed, batch.next());
         }
 
         @Override

@@ -3,12 +3,16 @@ package io.sluicemq.broker.vhost;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.settings.SessionQueues;
 import io.vavr.collection.HashMap;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -138,5 +142,20 @@ public final class ClientSession {
 
     public String queueOf(Subscription subscription) {
         return subscription.group().isEmpty() ? queue : SessionQueues.ofGroup(subscription.group(), subscription.key());
+    }
+
+    /** Returns a test that excludes the topics which only subscriptions with QoS 0 match. */
+    Predicate<String> offlineTopics() {
+        List<Subscription> own = subscriptions().stream().filter(each -> each.group().isEmpty()).toList();
+        if (own.stream().allMatch(Subscription::collectsOffline)) {
+            return _ -> true;
+        }
+        TopicFilterMap<Boolean> filters = new TopicFilterMap<>();
+        own.stream().sorted(Comparator.comparing(Subscription::key)).forEach(each -> filters.put(each.key(), each.collectsOffline()));
+        return topic -> {
+            List<Boolean> matches = new ArrayList<>();
+            filters.forEachMatch(topic, matches::add);
+            return matches.isEmpty() || matches.contains(true);
+        };
     }
 }

@@ -246,6 +246,7 @@ public final class ClientSessionRegistry {
             end(session);
         } else {
             session.closedNanos = 0;
+            setOfflineTopics(session);
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
@@ -255,6 +256,12 @@ public final class ClientSessionRegistry {
         if (session.successor instanceof Request next) {
             session.successor = null;
             open(next);
+        }
+    }
+
+    private void setOfflineTopics(ClientSession session) {
+        if (host.table().queue(session.queue) instanceof QueueProxy proxy) {
+            proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(session.offlineTopics()));
         }
     }
 
@@ -417,6 +424,7 @@ public final class ClientSessionRegistry {
             if (session.holder == null && session.state.closedMillis() == 0) {
                 close(session, session.state.expiryMillis(), null);
             } else {
+                setOfflineTopics(session);
                 schedule(session);
             }
         }

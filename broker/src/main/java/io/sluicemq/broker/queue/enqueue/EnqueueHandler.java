@@ -20,6 +20,7 @@ import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,9 @@ public final class EnqueueHandler {
 
     /** Whether the queue is new, and the connection that created it has yet to add its consumer. */
     public boolean awaitsFirstConsumer = true;
+
+    /** Selects the topics whose persistent messages a session collects while it has no connection. */
+    public Predicate<String> offlineTopics = _ -> true;
 
     public final ScheduledDeliveryHandler scheduled;
     public final OverflowPolicyHandler overflow;
@@ -155,7 +159,8 @@ public final class EnqueueHandler {
             return false;
         }
         if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
-                || (ofSession && !awaitsFirstConsumer && !message.durable() && queue.consumers.isEmpty())) {
+                || (ofSession && !awaitsFirstConsumer && queue.consumers.isEmpty()
+                        && !(message.durable() && offlineTopics.test(message.arrivalAddress(queue.id()))))) {
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }

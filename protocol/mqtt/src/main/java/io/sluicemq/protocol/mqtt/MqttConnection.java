@@ -23,6 +23,7 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.util.List;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +33,7 @@ import org.slf4j.LoggerFactory;
 final class MqttConnection extends ProtocolConnection {
     private static final Logger LOG = LoggerFactory.getLogger(MqttConnection.class);
     /** Limits the publishes of a client that waits for acknowledgements. The broker's own limits are in bytes. */
-    private static final int RECEIVE_MAXIMUM = 1024;
+    static final int RECEIVE_MAXIMUM = 1024;
 
     private static final long NO_EXPIRY_SECONDS = 0xFFFF_FFFFL;
     private static final int MAX_CLIENT_ID_LENGTH = 1024;
@@ -40,6 +41,7 @@ final class MqttConnection extends ProtocolConnection {
 
     private final ProtocolContext context;
     private final MqttOptions options;
+    private final LongSupplier uptimeSeconds;
     private final LoginSequence login;
     private final MqttDecoder decoder;
     private @Nullable MqttChannel channel;
@@ -52,10 +54,11 @@ final class MqttConnection extends ProtocolConnection {
     private boolean socketClosed;
     private boolean shuttingDown;
 
-    MqttConnection(TransportConnection transport, ProtocolContext context, MqttOptions options) {
+    MqttConnection(TransportConnection transport, ProtocolContext context, MqttOptions options, LongSupplier uptimeSeconds) {
         super(transport, context, LOG);
         this.context = context;
         this.options = options;
+        this.uptimeSeconds = uptimeSeconds;
         this.login = new LoginSequence(this, context.broker(), context.authenticator());
         this.decoder = new MqttDecoder(this);
     }
@@ -75,6 +78,14 @@ final class MqttConnection extends ProtocolConnection {
     /** Returns the size of the largest packet that the client accepts. */
     long maxPacketBytes() {
         return maxPacketBytes;
+    }
+
+    String brokerVersion() {
+        return context.settings().version();
+    }
+
+    long brokerUptimeSeconds() {
+        return uptimeSeconds.getAsLong();
     }
 
     boolean keepsSession() {

@@ -48,6 +48,10 @@ final class MqttProducer extends ParkingProducer {
     private long nextId;
     private int pending;
     private int overtaken;
+
+    /** The publishes with QoS 2 that count against the Receive Maximum (§4.9). As in Mosquitto, QoS 1 does not. */
+    private int unreleased;
+
     private Loop.@Nullable Timer overtakeTimer;
     private @Nullable Runnable onIdle;
     private boolean open = true;
@@ -77,6 +81,8 @@ final class MqttProducer extends ParkingProducer {
         String key = packet.key();
         if (pending + ordered.size() > 2 * MAX_UNACKNOWLEDGED) {
             connection.fail(ReasonCode.RECEIVE_MAXIMUM_EXCEEDED, "the client reuses packet identifiers too early");
+        } else if (packet.qos() == 2 && unreleased >= MqttConnection.RECEIVE_MAXIMUM && connection.isVersion5()) {
+            connection.fail(ReasonCode.RECEIVE_MAXIMUM_EXCEEDED, "the client has exceeded the Receive Maximum");
         } else if (key == null) {
             refuse(packet, ReasonCode.INVALID_TOPIC, "the topic has more than 255 bytes");
         } else if (packet.qos() == 0) {
@@ -213,6 +219,7 @@ final class MqttProducer extends ParkingProducer {
             return;
         }
         pending++;
+        unreleased = Math.max(0, unreleased - 1);
         state.release(packetId);
         state.whenDurable(() -> {
             if (open) {
@@ -291,6 +298,7 @@ final class MqttProducer extends ParkingProducer {
             ordered.add(this);
             if (type == Packet.PUBREC) {
                 receiving.put(packetId, this);
+                unreleased += state.isReceived(packetId) ? 0 : 1;
             }
         }
 
@@ -307,6 +315,7 @@ final class MqttProducer extends ParkingProducer {
             done = true;
             if (type == Packet.PUBREC) {
                 receiving.remove(packetId);
+                unreleased -= reason >= ReasonCode.UNSPECIFIED && unreleased > 0 ? 1 : 0;
             }
             if (unordered) {
                 overtaken--;

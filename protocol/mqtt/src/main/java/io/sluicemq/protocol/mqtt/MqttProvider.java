@@ -7,9 +7,16 @@ import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
+import java.lang.management.ManagementFactory;
+import java.util.function.LongSupplier;
 
 /** Registers MQTT 3.1, 3.1.1 and 5. */
-public record MqttProvider(MqttOptions options) implements ProtocolProvider {
+public record MqttProvider(MqttOptions options, LongSupplier uptimeSeconds) implements ProtocolProvider {
+    /** Reports the uptime of the process. */
+    public MqttProvider(MqttOptions options) {
+        this(options, () -> ManagementFactory.getRuntimeMXBean().getUptime() / 1000);
+    }
+
     @Override
     public MessageFormat format() {
         return MqttMessageFormat.INSTANCE;
@@ -17,10 +24,10 @@ public record MqttProvider(MqttOptions options) implements ProtocolProvider {
 
     @Override
     public Protocol create(ProtocolContext context) {
-        return new MqttProtocol(context, options);
+        return new MqttProtocol(context, options, uptimeSeconds);
     }
 
-    private record MqttProtocol(ProtocolContext context, MqttOptions options) implements Protocol {
+    private record MqttProtocol(ProtocolContext context, MqttOptions options, LongSupplier uptimeSeconds) implements Protocol {
         @Override
         public String name() {
             return "MQTT";
@@ -45,7 +52,7 @@ public record MqttProvider(MqttOptions options) implements ProtocolProvider {
 
         @Override
         public ProtocolEngine open(TransportConnection transport) {
-            return new MqttConnection(transport, context, options);
+            return new MqttConnection(transport, context, options, uptimeSeconds);
         }
 
         @Override

@@ -61,6 +61,7 @@ final class MqttSubscriptions {
     private final DeliveryTracker deliveries;
     private final CommandQueue<Packet> commands;
     private final RetainedSender retained;
+    private final SystemTopics system;
     private final long sender;
     private final int quota;
     private final int window;
@@ -77,6 +78,9 @@ final class MqttSubscriptions {
     private boolean draining;
     private int turn;
 
+    /** Whether a filter matches topics that the user may not read, whose messages may be queued from before. */
+    private boolean narrowed;
+
     MqttSubscriptions(MqttConnection connection, ResumableSession state, DeliveryTracker deliveries,
             CommandQueue<Packet> commands, long sender, int quota, int window) {
         this.connection = connection;
@@ -84,6 +88,7 @@ final class MqttSubscriptions {
         this.deliveries = deliveries;
         this.commands = commands;
         this.retained = new RetainedSender(connection, state, deliveries, this::resume);
+        this.system = new SystemTopics(connection, deliveries, this::matchSystemTopic);
         this.sender = sender;
         this.quota = quota;
         this.window = window;
@@ -115,7 +120,8 @@ final class MqttSubscriptions {
     void restore(Runnable done, Consumer<BrokerError> failed) {
         List<Consumer<Runnable>> steps = new ArrayList<>();
         for (Subscription each : state.subscriptions()) {
-            if (state.mayRead(each.key())) {
+            if (state.maySubscribe(each)) {
+                narrowed |= !state.mayRead(each.key());
                 steps.add(next -> add(each, Callback.then(next, error -> {
                     failed.accept(error);
                     next.run();
@@ -125,6 +131,9 @@ final class MqttSubscriptions {
                         "Removed the subscription to '{}', which the user may no longer read", each.key());
                 steps.addFirst(next -> state.unsubscribe(each, next));
             }
+        }
+        if (narrowed) {
+            steps.addFirst(state::removeStaleBindings);
         }
         if (state.hasQueue()) {
             // It may have messages although it has no subscriptions.
@@ -208,11 +217,13 @@ final class MqttSubscriptions {
     private void add(Subscription subscription, Callback<@Nullable Void> callback) {
         state.subscribe(subscription, Callback.then(() -> {
             String key = subscription.key();
+            narrowed |= !state.mayRead(key);
             if (subscription.group().isEmpty()
                     && (TopicNames.hasWildcard(key) ? wildcards.put(key, subscription) : exact.put(key, subscription))
                             == null) {
                 connection.session().connectionMemory().adjust(bytesOf(key));
             }
+            system.onSubscribed(key);
             consume(subscription, callback);
         }, callback::onFailure));
     }
@@ -257,6 +268,9 @@ final class MqttSubscriptions {
     void resume() {
         if (!started || connection.isClosing()) {
             return;
+        }
+        if (!changing) {
+            system.sendIfDue();
         }
         boolean live = !changing && retained.send();
         if (own != null) {
@@ -327,6 +341,11 @@ final class MqttSubscriptions {
     /** Returns null if the options of its subscriptions exclude a message of the session's queue. */
     private DeliveryTracker.@Nullable Match match(Delivery delivery, byte[] header) {
         String topic = delivery.arrivalAddress();
+        List<Subscription> matching = matching(topic);
+        return matching.isEmpty() ? UNSUBSCRIBED : merge(matching, topic, header);
+    }
+
+    private List<Subscription> matching(String topic) {
         List<Subscription> matching = new ArrayList<>(1);
         if (exact.get(topic) instanceof Subscription named) {
             matching.add(named);
@@ -337,10 +356,16 @@ final class MqttSubscriptions {
             wildcards.forEachMatch(topic, matching::add);
         }
         matching.sort(BY_IDENTIFIER);
-        return matching.isEmpty() ? UNSUBSCRIBED : merge(matching, topic, header);
+        return matching;
+    }
+
+    /** Returns null unless the client subscribes to a topic of {@link SystemTopics} and may read it. */
+    private DeliveryTracker.@Nullable Match matchSystemTopic(String topic, byte[] header) {
+        return state.mayRead(topic) ? merge(matching(topic), topic, header) : null;
     }
 
     void cancel() {
+        system.stop();
         for (MqttConsumer consumer : consumers.values()) {
             commands.beginRequest();
             consumer.cancel(commands::endRequest);
@@ -389,7 +414,7 @@ final class MqttSubscriptions {
             if (match == null) {
                 connection.settleLater(delivery, Outcome.FILTERED);
                 return SKIPPED;
-            } else if (match == UNSUBSCRIBED && !state.mayRead(delivery.arrivalAddress())) {
+            } else if ((match == UNSUBSCRIBED || narrowed) && !state.mayRead(delivery.arrivalAddress())) {
                 deliveries.refuse(delivery, delivery.arrivalAddress(), "the user may not read the topic");
                 return SKIPPED;
             }

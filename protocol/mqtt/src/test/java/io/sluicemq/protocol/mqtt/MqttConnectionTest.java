@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.mqtt;
 
+import static io.sluicemq.protocol.mqtt.MqttWireClient.QOS_1;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.QOS_2;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.RETAIN;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.connectPacket;
@@ -122,5 +123,33 @@ class MqttConnectionTest extends MqttFixture {
         assertThat(broker.counters().queues()).isOne();
         broker.advance(Duration.ofMinutes(2));
         assertThat(broker.counters().queues()).isZero();
+    }
+
+    @Test
+    void shouldNotCollectForAnOfflineSubscriptionWithQos0() {
+        MqttWireClient client = connect("c");
+        client.call(packet(0x82, 1, (byte) 0, "t/#", (byte) 0));
+        client.subscribe("t/kept");
+        client.connection.drop();
+        connect("p").publish("t/other", QOS_1, "before");
+        broker.advance(Duration.ofSeconds(1));
+        assertThat(broker.counters().readyMessages()).isZero();
+        connect("p").publish("t/kept", QOS_1, "m");
+        broker.crash();
+        connect("p").publish("t/other", QOS_1, "after");
+        assertThat(new MqttWireClient(broker).call(connectPacket("c"))).containsExactly("CONNACK 00", "t/kept=m");
+    }
+
+    @Test
+    void shouldReportTheUptimeUntilTheClientUnsubscribes() {
+        MqttWireClient client = connect("c");
+        assertThat(client.subscribe("#")).isEmpty();
+        assertThat(String.join(",", client.subscribe("$SYS/#"))).matches(
+                "retained .SYS/broker/version=SluiceMQ version .+,retained .SYS/broker/uptime=\\d+ seconds");
+        broker.advance(Duration.ofSeconds(11));
+        assertThat(client.receive()).singleElement().asString().startsWith("$SYS/broker/uptime=");
+        client.call(packet(0xA2, 1, (byte) 0, "$SYS/#"));
+        broker.advance(Duration.ofSeconds(11));
+        assertThat(client.receive()).isEmpty();
     }
 }

@@ -76,7 +76,7 @@ class MqttConfigurationTest {
         SluiceMQ broker = start("");
         RawMqttClient device = connect(broker, 5, "device", "a");
         assertThat(device.subscribe("d/a/#", 1, "")).isEqualTo(1);
-        assertThat(device.subscribe("d/+/x", 1, "")).isEqualTo(0x87);
+        assertThat(device.subscribe("d/b/+", 1, "")).isEqualTo(0x87);
         assertThat(device.subscribe("$share/g/d/b", 1, "")).isEqualTo(0x87);
         assertThat(device.send("d/b", 3, "forged")).isEqualTo(0x87);
         assertThat(device.send("d/b", 4, "forged")).isEqualTo(0x87);
@@ -152,21 +152,25 @@ class MqttConfigurationTest {
     @Test
     void shouldLeaveTopologyMemoryToOthersIfAPublisherNeverReleasesItsIdentifiers() throws IOException {
         SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
-        RawMqttClient greedy = connect(broker, 5, "ann", "");
         int accepted = 0;
-        while (publishWithoutRelease(greedy, "t", accepted + 1) == 0) {
-            accepted++;
-        }
-        assertThat(accepted).isGreaterThan(1024);
+        RawMqttClient greedy = null;
+        do {
+            if (accepted % 1024 == 0) { // the Receive Maximum applies to one connection
+                greedy = dial(broker, 5);
+                greedy.connect("greedy", false, KEEP_SESSION, null, "ann", "secret");
+            }
+        } while (publishWithoutRelease(greedy, "t", ++accepted) == 0);
+        assertThat(accepted - 1).isGreaterThan(1024);
 
         RawMqttClient other = connect(broker, 5, "ann", "");
         for (int id = 1; id <= 1024; id++) {
             assertThat(publishWithoutRelease(other, "t", id)).isZero();
         }
-        assertThat(publishWithoutRelease(other, "t", 1025)).isEqualTo(0x97);
         other.ack(RawMqttClient.PUBREL, 1);
         other.expect(RawMqttClient.PUBCOMP);
         assertThat(publishWithoutRelease(other, "t", 1025)).isZero();
+        other.publish("t", 4, 1026, "", new byte[0]);
+        assertThat(other.expect(RawMqttClient.DISCONNECT).reason()).as("Receive Maximum exceeded").isEqualTo(0x93);
     }
 
     @Test
@@ -260,5 +264,53 @@ class MqttConfigurationTest {
         Packet packet = MqttTest.expect(subscriber, "m", 2);
         assertThat(packet.topic()).isEqualTo("t/a");
         assertThat(packet.properties()).startsWith("2600016e000131" + "0200000");
+    }
+
+    @Test
+    void shouldNarrowAFilterToTheTopicsThatItsUserMayRead() throws IOException {
+        SluiceMQ broker = start("");
+        RawMqttClient ann = connect(broker, 5, "ann", "");
+        ann.send("a", 3, "secret");
+        ann.send("d/a/r", 3, "retained");
+        RawMqttClient device = connect(broker, 5, "device", "a");
+        assertThat(device.subscribe("#", 0, "")).isZero();
+        MqttTest.expect(device, "retained", 1);
+        assertThat(device.subscribe("+/+/x", 0, "")).isZero();
+        assertThat(device.subscribe("d/a/x", 0, "")).isZero();
+        assertThat(device.subscribe("$share/g/#", 0, "")).isEqualTo(0x87);
+        assertThat(device.subscribe("$SYS/#", 0, "")).isEqualTo(0x87);
+
+        assertThat(ann.send("d/b/x", 2, "secret")).as("no subscribers").isEqualTo(0x10);
+        ann.send("d/a/y", 2, "own");
+        MqttTest.expect(device, "own", 0);
+        device.unsubscribe("#");
+        device.unsubscribe("d/a/x");
+        assertThat(ann.send("d/a/y", 2, "")).as("no subscribers").isEqualTo(0x10);
+        ann.send("d/a/x", 2, "still subscribed");
+        MqttTest.expect(device, "still subscribed", 0);
+    }
+
+    @Test
+    void shouldNarrowAStoredFilterAfterItsUserHasLostPermissions() throws IOException {
+        Path file = Files.writeString(directory.resolve("durable.yaml"), USERS.replace(".{client-id}", ""));
+        try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start()) {
+            RawMqttClient device = dial(broker, 5);
+            device.connect("a", true, KEEP_SESSION, null, "device", "secret");
+            device.subscribe("d/#", 1, "");
+            device.disconnect();
+            RawMqttClient ann = connect(broker, 5, "ann", "");
+            ann.send("d/b", 2, "secret");
+            ann.send("d/a", 2, "own");
+            ann.disconnect();
+        }
+        Files.writeString(file, USERS);
+        SluiceMQ broker = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        resources.add(broker);
+        RawMqttClient device = dial(broker, 5);
+        device.connect("a", false, KEEP_SESSION, null, "device", "secret");
+        assertThat(device.expect(RawMqttClient.PUBLISH).text()).isEqualTo("own");
+        RawMqttClient ann = connect(broker, 5, "ann", "");
+        assertThat(ann.send("d/b", 2, "")).as("no subscribers").isEqualTo(0x10);
+        assertThat(ann.send("d/a", 2, "")).isZero();
     }
 }
