@@ -1,0 +1,49 @@
+package io.sluicemq.interop.stomp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.AMQP;
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.clients.StompClient;
+import java.math.BigDecimal;
+import java.time.Instant;
+import java.util.Date;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Every header type of AMQP 0-9-1 that has a text form reaches the protocols whose headers are text. */
+class HeaderConversionTest extends StompTestBase {
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "x-"})
+    void shouldReachStompAndMqtt(String prefix) throws Exception {
+        Map<String, Object> sent = new HashMap<>();
+        for (Object value : List.of("text", true, (byte) -1, (short) 2, 3, 4L, 1.5f, 2.5, new BigDecimal("1.25"))) {
+            sent.put(prefix + value.getClass().getSimpleName(), value);
+        }
+        Map<String, String> expected = new HashMap<>(Map.of(prefix + "time", "7000"));
+        sent.forEach((name, value) -> expected.put(name, value.toString()));
+        sent.put(prefix + "time", Date.from(Instant.ofEpochSecond(7)));
+        String topic = lab.name("topic");
+        StompClient stomp = connect();
+        stomp.subscribe("s", "/topic/" + topic);
+        RawMqttClient mqtt = lab.closing(new RawMqttClient(lab.broker().port(), 5, TIMEOUT));
+        mqtt.connect("", true, "", null, "guest", "guest");
+        mqtt.subscribe(topic, 0, "");
+
+        lab.publish("amq.topic", topic, new AMQP.BasicProperties.Builder().headers(sent).build(), "m");
+
+        assertThat(expect(stomp, "s", "m").headers()).containsAllEntriesOf(expected);
+        String properties = mqtt.expect(RawMqttClient.PUBLISH).properties();
+        expected.forEach((name, value) -> assertThat(properties).as(name).contains("26" + hex(name) + hex(value)));
+    }
+
+    private static String hex(String text) {
+        return "%04x".formatted(text.length()) + HexFormat.of().formatHex(text.getBytes(UTF_8));
+    }
+}
