@@ -28,6 +28,7 @@ final class SharedCreditPool {
     private final SequencedSet<ChannelConsumer> recallable = new LinkedHashSet<>(0);
     private final Set<ChannelConsumer> members = new HashSet<>(0);
     private int granted;
+    private boolean recalling;
 
     SharedCreditPool(ChannelDeliveryLimiter limiter) {
         this.limiter = limiter;
@@ -78,6 +79,9 @@ final class SharedCreditPool {
     }
 
     void distribute() {
+        if (recalling) {
+            return; // the credit that returns at once is granted in one piece
+        }
         while (limiter.isFlowing() && free() > 0 && !(waiting.isEmpty() && belowShare.isEmpty())) {
             if (waiting.isEmpty()) {
                 grantInAdvance(belowShare.getLast());
@@ -109,7 +113,10 @@ final class SharedCreditPool {
         if (!recallable.isEmpty()) {
             List<ChannelConsumer> holders = List.copyOf(recallable);
             recallable.clear();
+            recalling = true;
             holders.forEach(each -> each.handle().recallCredit());
+            recalling = false;
+            distribute();
         }
     }
 

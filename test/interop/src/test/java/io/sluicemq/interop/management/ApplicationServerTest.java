@@ -45,7 +45,7 @@ class ApplicationServerTest extends ManagedBroker {
             assertThat(bean.receiveImmediate()).isNull(); // its credit has reached the queue
         }
         assertThat(second.queueQuery(queue).getConsumerCount()).isEqualTo(2);
-        assertThatThrownBy(() -> core("operator").createConsumer(queue)).hasMessageContaining("exclusive");
+        assertThatThrownBy(() -> core("operator").createConsumer("temporary-subscription:" + queue)).hasMessageContaining("exclusive");
 
         Session sender = session(Client.CORE, "app");
         for (int i = 0; i < beans.size(); i++) {
@@ -93,7 +93,7 @@ class ApplicationServerTest extends ManagedBroker {
         assertThat(errorOf(session, "createQueue", "jms.queue.b", "jms.queue.b", "n = 1", true, "ANYCAST")).isEmpty();
         assertThat(errorOf(session, "createAddress", "jms.topic.t", "MULTICAST")).isEmpty();
         ClientSession core = core("app");
-        assertThat(core.queueQuery(SimpleString.of("b")).getFilterString()).hasToString("n = 1");
+        assertThat(core.queueQuery(SimpleString.of("b")).getFilterString().toString()).isEqualTo("n = 1");
         assertThat(core.addressQuery(SimpleString.of("t")).isExists()).isTrue();
 
         assertThat(errorOf(session, "destroyQueue", "jms.queue.b", true, true)).isEmpty();
