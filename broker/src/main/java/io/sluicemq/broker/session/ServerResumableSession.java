@@ -161,12 +161,14 @@ final class ServerResumableSession implements ResumableSession {
     @Override
     public void removeStaleBindings(Runnable done) {
         Set<String> needed = new HashSet<>();
-        subscriptions().stream().filter(each -> each.group().isEmpty()).forEach(each -> needed.addAll(bindingKeysOf(each)));
+        subscriptions().stream().filter(each -> each.group().isEmpty())
+                .forEach(each -> needed.addAll(bindingKeysOf(each)));
         Completion all = Completion.of(context.loop, _ -> whenDurable(done));
         for (Binding binding : host.table().bindingsToQueue(state.queue)) {
             if (binding.source().equals(TOPIC_EXCHANGE) && !needed.contains(binding.routingKey())) {
                 all.addPending();
-                CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> all.succeed(context.loop)));
+                CrossLoopCallback<@Nullable Void> response =
+                        session.crossLoop(Callback.always(() -> all.succeed(context.loop)));
                 host.change(context.loop, topology -> topology.unbind(session, binding.toSpec(), response));
             }
         }

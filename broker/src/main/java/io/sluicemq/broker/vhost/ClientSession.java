@@ -151,7 +151,8 @@ public final class ClientSession {
             return _ -> true;
         }
         TopicFilterMap<Boolean> filters = new TopicFilterMap<>();
-        own.stream().sorted(Comparator.comparing(Subscription::key)).forEach(each -> filters.put(each.key(), each.collectsOffline()));
+        own.stream().sorted(Comparator.comparing(Subscription::key))
+                .forEach(each -> filters.put(each.key(), each.collectsOffline()));
         return topic -> {
             List<Boolean> matches = new ArrayList<>();
             filters.forEachMatch(topic, matches::add);

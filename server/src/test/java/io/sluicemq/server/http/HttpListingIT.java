@@ -234,7 +234,8 @@ class HttpListingIT {
         assertThat(http.get("/api/users").http().body()).doesNotContain("\"password\"", "hash");
         assertThat(http.get("/api/nodes").json().get(0).path("running").asBoolean()).isTrue();
         String node = http.get("/api/nodes").json().get(0).path("name").asString();
-        assertThat(http.get("/api/nodes/" + node + "/memory").json().at("/memory/total/allocated").asLong()).isPositive();
+        assertThat(http.get("/api/nodes/" + node + "/memory").json().at("/memory/total/allocated").asLong())
+                .isPositive();
     }
 
     @Test

@@ -50,7 +50,7 @@ final class ChannelDeliveryLimiter {
     private long noAckDeliveries;
     private boolean awaitsWritable;
     private int unacked;
-    
+
     /** Null until a consumer shares the limit, and once the channel is released. */
     private @Nullable SharedCreditPool pool;
 
@@ -173,7 +173,7 @@ final class ChannelDeliveryLimiter {
 
     /** Hot-path variant of {@link #dispatch} that skips the work when nothing can have changed. */
     void dispatchAfterAck() {
-        if (limit > 0 || !pending.isEmpty() ) {
+        if (limit > 0 || !pending.isEmpty()) {
             dispatch();
         }
     }

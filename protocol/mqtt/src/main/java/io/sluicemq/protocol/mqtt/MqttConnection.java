@@ -54,7 +54,8 @@ final class MqttConnection extends ProtocolConnection {
     private boolean socketClosed;
     private boolean shuttingDown;
 
-    MqttConnection(TransportConnection transport, ProtocolContext context, MqttOptions options, LongSupplier uptimeSeconds) {
+    MqttConnection(TransportConnection transport, ProtocolContext context, MqttOptions options,
+            LongSupplier uptimeSeconds) {
         super(transport, context, LOG);
         this.context = context;
         this.options = options;

@@ -183,7 +183,9 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
             }
         }
         source.headersWithAnnotations().forEach((name, value) -> {
-            Object field = value instanceof Instant time ? (Object) time.toEpochMilli() : FieldValueConverter.toField(value, 1);
+            Object field = value instanceof Instant time
+                    ? (Object) time.toEpochMilli()
+                    : FieldValueConverter.toField(value, 1);
             if (field instanceof String || field instanceof Number || field instanceof Boolean) {
                 writeStrings(out, PacketProperties.USER, name, field.toString());
             } else if (field instanceof UnsignedInteger number) {

@@ -27,7 +27,8 @@ public record MqttProvider(MqttOptions options, LongSupplier uptimeSeconds) impl
         return new MqttProtocol(context, options, uptimeSeconds);
     }
 
-    private record MqttProtocol(ProtocolContext context, MqttOptions options, LongSupplier uptimeSeconds) implements Protocol {
+    private record MqttProtocol(ProtocolContext context, MqttOptions options, LongSupplier uptimeSeconds)
+            implements Protocol {
         @Override
         public String name() {
             return "MQTT";

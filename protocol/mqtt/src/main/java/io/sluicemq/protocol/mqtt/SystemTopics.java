@@ -67,8 +67,9 @@ final class SystemTopics {
     private boolean send(String topic, String text, boolean first) {
         DeliveryTracker.Match match = connection.running() ? matcher.apply(topic, HEADER) : null;
         if (match != null && (first || (connection.output().isWritable() && deliveries.canSend()))) {
-            Message message = new Message(MqttMessageFormat.INSTANCE, AddressOperations.TOPIC_EXCHANGE, topic, List.of(),
-                    HEADER, text.getBytes(UTF_8), false, 0, Message.NO_TTL, null);
+            Message message =
+                    new Message(MqttMessageFormat.INSTANCE, AddressOperations.TOPIC_EXCHANGE, topic, List.of(),
+                            HEADER, text.getBytes(UTF_8), false, 0, Message.NO_TTL, null);
             deliveries.send(message, MqttMessageFormat.toMqtt(message), null,
                     new DeliveryTracker.Match(0, first || match.retain(), match.ids()), () -> {});
         }

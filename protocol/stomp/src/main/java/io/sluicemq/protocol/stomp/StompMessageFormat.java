@@ -193,7 +193,8 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     private static ForeignMessageCache.Converted<StompHeader> fromPortable(Message message, PortableMessage source) {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(source);
         Map<String, String> headers = new LinkedHashMap<>();
-        source.headersWithAnnotations().forEach((name, value) -> put(headers, name, RESERVED.contains(name) ? null : value));
+        source.headersWithAnnotations()
+                .forEach((name, value) -> put(headers, name, RESERVED.contains(name) ? null : value));
         TEXT_PROPERTIES.forEach((property, name) -> put(headers, name, source.get(property)));
         put(headers, "content-type", content.contentType());
         put(headers, "correlation-id", JmsMessageIds.correlationId(source.get(Property.CORRELATION_ID)));

@@ -39,13 +39,15 @@ class ApplicationServerTest extends ManagedBroker {
         SimpleString queue = SimpleString.of(UUID.randomUUID().toString());
         ClientSession first = core("app");
         ClientSession second = core("app");
-        first.createQueue(QueueConfiguration.of(queue).setAddress("jms.topic.news").setDurable(false).setTemporary(true));
+        first.createQueue(
+                QueueConfiguration.of(queue).setAddress("jms.topic.news").setDurable(false).setTemporary(true));
         List<ClientConsumer> beans = List.of(first.createConsumer(queue), second.createConsumer(queue));
         for (ClientConsumer bean : beans) {
             assertThat(bean.receiveImmediate()).isNull(); // its credit has reached the queue
         }
         assertThat(second.queueQuery(queue).getConsumerCount()).isEqualTo(2);
-        assertThatThrownBy(() -> core("operator").createConsumer("temporary-subscription:" + queue)).hasMessageContaining("exclusive");
+        assertThatThrownBy(() -> core("operator").createConsumer("temporary-subscription:" + queue))
+                .hasMessageContaining("exclusive");
 
         Session sender = session(Client.CORE, "app");
         for (int i = 0; i < beans.size(); i++) {
@@ -89,7 +91,8 @@ class ApplicationServerTest extends ManagedBroker {
     void shouldDeployAndUndeployDestinations() throws Exception {
         Session session = wildFly("operator");
         assertThat(errorOf(session, "createQueue", "jms.queue.a", "jms.queue.a", true, "ANYCAST")).isEmpty();
-        assertThat(errorOf(session, "createQueue", "jms.queue.a", "jms.queue.a", false, "ANYCAST")).contains("AMQ229019");
+        assertThat(errorOf(session, "createQueue", "jms.queue.a", "jms.queue.a", false, "ANYCAST"))
+                .contains("AMQ229019");
         assertThat(errorOf(session, "createQueue", "jms.queue.b", "jms.queue.b", "n = 1", true, "ANYCAST")).isEmpty();
         assertThat(errorOf(session, "createAddress", "jms.topic.t", "MULTICAST")).isEmpty();
         ClientSession core = core("app");

@@ -27,7 +27,8 @@ class ChannelPrefetchTest {
 
     private Channel worker(InteropFixture lab, String product, int prefetch, int priority, String... queues)
             throws Exception {
-        Channel channel = lab.connect(factory -> factory.setClientProperties(Map.of("product", product))).createChannel();
+        Channel channel =
+                lab.connect(factory -> factory.setClientProperties(Map.of("product", product))).createChannel();
         channel.basicQos(prefetch, product.equals("global"));
         for (String queue : queues) {
             channel.basicConsume(queue, false, Map.of("x-priority", priority),

@@ -377,6 +377,7 @@ class StompDialectTest extends StompTestBase {
         String queue = lab.queue();
         client.subscribe("s", "/queue/" + queue);
         lab.send(queue, new AMQP.BasicProperties.Builder().appId("shop").expiration("600000").build(), "m");
-        assertThat(expect(client, "s", "m").headers()).containsEntry("app-id", "shop").containsEntry("expiration", "600000");
+        assertThat(expect(client, "s", "m").headers()).containsEntry("app-id", "shop").containsEntry("expiration",
+                "600000");
     }
 }

@@ -49,7 +49,8 @@ public enum CoreDialect {
 
     /** Parses a reply address. With {@code enable1xPrefixes}, it has the prefix of either dialect or of both. */
     public static JmsDestination parseReplyTo(String address) {
-        JmsDestination outer = Objects.requireNonNullElse(ARTEMIS.parse(address), new JmsDestination(address, false, false));
+        JmsDestination outer =
+                Objects.requireNonNullElse(ARTEMIS.parse(address), new JmsDestination(address, false, false));
         return Objects.requireNonNullElse(HORNETQ.parse(outer.name()), outer);
     }
 
