@@ -88,7 +88,7 @@ public final class HttpServer implements AutoCloseable {
     private volatile boolean closed;
     private final HttpConnectionLimiter connections;
     private final ResourceLedger requestPermits;
-    private final Semaphore bodyBudgetKib;
+    private final ResourceLedger bodyMemory;
     private final Map<Connection, Scheduler.Task> timeouts = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
     private SslContextFactory.@Nullable Server sslFactory;
@@ -103,11 +103,11 @@ public final class HttpServer implements AutoCloseable {
         this.tls = options.tls();
         this.requestPermits = new ResourceLedger(Resource.HTTP_CONNECTIONS, options.maxRequests());
         this.connections = new HttpConnectionLimiter(options.maxConnections());
-        // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size.
+        // Parsing needs about six times a body's size. Small requests must fit beside one of the maximum size,
+        // within the seven eighths that one user can take.
         long largest = options.maxRequestBytes();
-        this.bodyBudgetKib = new Semaphore(kibibytes(
-                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 8,
-                        MAX_BUFFERED_BODIES * largest)));
+        this.bodyMemory = new ResourceLedger(Resource.HTTP_CONNECTIONS,
+                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 3, MAX_BUFFERED_BODIES * largest));
         this.starter = Thread.ofPlatform().daemon().name("sluicemq-http-start").unstarted(() -> start(routes));
     }
 
@@ -366,7 +366,7 @@ public final class HttpServer implements AutoCloseable {
         private final InputStream in;
         private @Nullable Share permits;
         private boolean hasPermit;
-        private int reservedKib;
+        private long reservedBytes;
         private boolean read;
 
         RequestBody(Request request) {
@@ -397,20 +397,28 @@ public final class HttpServer implements AutoCloseable {
         }
 
         private void acquirePermit() {
+            acquire(Objects.requireNonNull(permits), 1, "too many concurrent HTTP requests");
+            hasPermit = true;
+        }
+
+        private Share memory() {
+            return bodyMemory.share(Objects.requireNonNull(permits).holder());
+        }
+
+        private static void acquire(Share share, long amount, String busyReason) {
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PERMIT_TIMEOUT_SECONDS);
             Semaphore available = new Semaphore(0);
             Runnable onAvailable = available::release;
             try {
-                do {
-                    hasPermit = Objects.requireNonNull(permits).acquireOrWait(1, onAvailable);
-                } while (!hasPermit && available.tryAcquire(deadline - System.nanoTime(), TimeUnit.NANOSECONDS));
+                while (!share.acquireOrWait(amount, onAvailable)) {
+                    if (!available.tryAcquire(deadline - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                        throw ApiException.busy(busyReason);
+                    }
+                }
             } catch (InterruptedException e) {
                 throw ApiException.interrupted();
             } finally {
-                requestPermits.cancelWait(onAvailable);
-            }
-            if (!hasPermit) {
-                throw ApiException.busy("too many concurrent HTTP requests");
+                share.ledger().cancelWait(onAvailable);
             }
         }
 
@@ -423,8 +431,10 @@ public final class HttpServer implements AutoCloseable {
 
         void release() {
             releasePermit();
-            bodyBudgetKib.release(reservedKib);
-            reservedKib = 0;
+            if (reservedBytes > 0) {
+                memory().release(reservedBytes);
+                reservedBytes = 0;
+            }
         }
 
         @Override
@@ -446,20 +456,16 @@ public final class HttpServer implements AutoCloseable {
         }
 
         private byte[] readFully() {
-            int wanted = kibibytes(Math.min(length, options.maxRequestBytes()));
+            long wanted = Math.min(length, options.maxRequestBytes());
+            acquire(memory(), wanted, "memory limit for HTTP request bodies reached");
+            reservedBytes = wanted;
             try {
-                if (!bodyBudgetKib.tryAcquire(wanted, PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                    throw ApiException.busy("memory limit for HTTP request bodies reached");
-                }
-                reservedKib = wanted;
                 byte[] bytes = in.readNBytes(options.maxRequestBytes() + 1);
                 if (bytes.length > options.maxRequestBytes()) {
                     throw tooLarge();
                 }
                 read = true;
                 return bytes;
-            } catch (InterruptedException e) {
-                throw ApiException.interrupted();
             } catch (IOException e) {
                 LOG.debug("Failed to read an HTTP request body", e);
                 throw ApiException.badRequest("incomplete request body");
@@ -492,9 +498,7 @@ public final class HttpServer implements AutoCloseable {
         }
     }
 
-    private static int kibibytes(long bytes) {
-        return (int) ((bytes + 1023) / 1024);
-    }
+    
 
     private ApiResponse respond(Request request, HttpApi.Body body) {
         Map<String, String> headers = new HashMap<>();

@@ -7,6 +7,8 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.management.http.route.ApiException;
 import java.util.List;
 import java.util.Objects;
@@ -20,12 +22,14 @@ import java.util.function.UnaryOperator;
 public final class PeerManagement implements ManagementService, AutoCloseable {
 
     private static final int MAX_RUNNING_REQUESTS = 4;
-    private static final int MAX_OPERATIONS = 16;
+    /** One user can take 16 of them. */
+    private static final int MAX_OPERATIONS = 19;
 
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     private final AuditLogger refusals = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
     private final PeerRequest.Permits permits =
-            new PeerRequest.Permits(new Semaphore(MAX_RUNNING_REQUESTS, true), new Semaphore(MAX_OPERATIONS));
+            new PeerRequest.Permits(new Semaphore(MAX_RUNNING_REQUESTS, true), 
+                    new ResourceLedger(Resource.HTTP_CONNECTIONS, MAX_OPERATIONS));
     private final BrokerAdmin admin;
     private final ArtemisRequests artemis;
     private final ActiveMqRequests activeMq;

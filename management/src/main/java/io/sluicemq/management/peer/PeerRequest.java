@@ -17,6 +17,9 @@ import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.management.http.route.ApiException;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -43,7 +46,7 @@ record PeerRequest(
      * @param requests one for each request that is building its reply; the others wait
      * @param operations one for each operation on messages, which may take long; the others fail
      */
-    record Permits(Semaphore requests, Semaphore operations) {}
+    record Permits(Semaphore requests, ResourceLedger operations) {}
 
     /** The maximum number of messages that one request returns, as replies or in a list. */
     static final int MAX_MESSAGES = 1000;
@@ -127,7 +130,8 @@ record PeerRequest(
     /** Returns the number of messages that the action has applied to. */
     long apply(String queue, MessageSelection selection, MessageAction action) {
         require(AdminRole.OPERATOR);
-        if (!permits.operations.tryAcquire()) {
+        Share operations = permits.operations.share(new Holder(null, Holder.Kind.USER, caller.user().id()));
+        if (!operations.tryAcquire(1)) {
             throw new IllegalStateException("too many operations on messages are running");
         }
         MessageOperationStatus status;
@@ -135,7 +139,7 @@ record PeerRequest(
         try {
             status = await(admin.apply(caller, virtualHost, queue, selection, action));
         } finally {
-            permits.operations.release();
+            operations.release(1);
             permits.requests.acquireUninterruptibly();
         }
         if (status.error() instanceof BrokerError error) {

@@ -10,7 +10,9 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.server.config.listener.HttpConfigKeys;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.net.Socket;
 import java.net.URI;
@@ -21,6 +23,7 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
@@ -344,5 +347,35 @@ class HttpAccessIT {
         factory.setVirtualHost("shop");
         factory.setAutomaticRecoveryEnabled(false);
         return factory.newConnection(name);
+    }
+
+    /** The server sends 100 Continue once it has reserved the memory for a body. */
+    @Test
+    @Tag("full")
+    void shouldKeepMemoryForTheBodiesOfOtherUsers() throws IOException {
+        List<Socket> stalled = new ArrayList<>();
+        try (SluiceMQ own = SluiceMQ.builder().port(0).httpPort(0)
+                .http(HttpConfigKeys.HTTP_MAX_REQUEST_SIZE, 64L << 10)
+                .http(HttpConfigKeys.HTTP_REQUEST_TIMEOUT, Duration.ofMinutes(2))
+                .user("ann", "secret").role("ann", AdminRole.OPERATOR)
+                .user("bob", "other").role("bob", AdminRole.OPERATOR).start();
+                HttpTestClient bystander = new HttpTestClient(own).as("bob", "other")) {
+            URI uri = URI.create(own.httpUri().orElseThrow());
+            for (int i = 0; i < 8; i++) {
+                Socket socket = new Socket(uri.getHost(), uri.getPort());
+                stalled.add(socket);
+                socket.getOutputStream().write(("PUT /api/queues/%2F/x HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                        + "Authorization: Basic YW5uOnNlY3JldA==\r\nContent-Type: application/json\r\n"
+                        + "Expect: 100-continue\r\nContent-Length: 65536\r\n\r\n").getBytes(StandardCharsets.US_ASCII));
+                var response = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
+                assertThat(response.readLine()).startsWith(i < 7 ? "HTTP/1.1 100" : "HTTP/1.1 503");
+            }
+
+            assertThat(bystander.put("/api/queues/%2F/own", "{}").status()).isEqualTo(201);
+        } finally {
+            for (Socket each : stalled) {
+                each.close();
+            }
+        }
     }
 }

@@ -6,6 +6,8 @@ import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.SharingRule;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -53,7 +55,7 @@ public final class MessageImportHttpRoutes {
     }
 
     private static List<String> key(ApiRequest call, String id) {
-        return List.of(id, call.virtualHost(), call.path("name"));
+        return List.of(id, call.virtualHost(), call.path("name"), call.login().user().id());
     }
 
     private ApiResponse importLines(ApiRequest call) {
@@ -175,7 +177,9 @@ public final class MessageImportHttpRoutes {
             if (upload == null) {
                 return null;
             }
-            if (uploads.size() >= MAX_UPLOADS) {
+            Holder user = new Holder(null, Holder.Kind.USER, call.login().user().id());
+            long own = uploads.keySet().stream().filter(each -> each.getLast().equals(user.name())).count();
+            if (SharingRule.headroom(user, (long) MAX_UPLOADS - uploads.size(), _ -> own) <= 0) {
                 throw ApiException.busy("too many imports have an incomplete message");
             }
             List<String> key = key(call, UUID.randomUUID().toString());
