@@ -23,6 +23,7 @@ final class InterestCodec {
     private static final int MAX_CHARS = 4 << 20;
 
     private static final int FIXED_FIELDS = 3;
+    private static final long FIELD_BYTES = 64;
     private static final String DURABLE = "d";
 
     /** Precedes the names, which may be empty. */
@@ -30,6 +31,7 @@ final class InterestCodec {
 
     private List<BridgeInterest> received = new ArrayList<>(0);
     private int chars;
+    private int fieldCount;
 
     /** Returns the properties of each flow frame to send. */
     static List<LinkProperties> encode(List<BridgeInterest> interests) {
@@ -68,14 +70,28 @@ final class InterestCodec {
             throw new IllegalArgumentException("the subscribers' binding keys exceed " + MAX_CHARS + " characters");
         }
         chars += part.length();
-        CommaSeparatedList.split(part).forEach(item -> received.add(interest(CommaSeparatedList.split(item))));
+        for (String item : CommaSeparatedList.split(part)) {
+            List<String> fields = CommaSeparatedList.split(item);
+            received.add(interest(fields));
+            fieldCount += fields.size();
+        }
         if (flow.flag(MORE)) {
             return null;
         }
         List<BridgeInterest> complete = received;
+        clear();
+        return complete;
+    }
+
+    /** Estimates the heap of the set that is still incomplete. */
+    long heapBytes() {
+        return chars + FIELD_BYTES * fieldCount;
+    }
+
+    private void clear() {
         received = new ArrayList<>(0);
         chars = 0;
-        return complete;
+        fieldCount = 0;
     }
 
     private static BridgeInterest interest(List<String> fields) {

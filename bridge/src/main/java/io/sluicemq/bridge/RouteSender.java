@@ -2,6 +2,7 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
@@ -18,6 +19,7 @@ import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -69,8 +71,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private final Purpose purpose;
     private final boolean numbered;
 
-    /** Null unless the link sends from a link queue. */
-    private final @Nullable InterestCodec interestCodec;
+    /** Null unless the link sends from a link queue, and after a flow frame was refused. */
+    private @Nullable InterestCodec interestCodec;
+    private long interestBytes;
 
     /** The peer's latest interests, until they are passed to the broker. */
     private @Nullable List<BridgeInterest> interests;
@@ -239,9 +242,11 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             if (interestCodec != null && interestCodec.decode(properties) instanceof List<BridgeInterest> complete) {
                 interests = complete;
             }
+            chargeInterests();
             String state = properties.text(LinkProperties.STATE);
             remoteState = state == null ? null : BridgeState.valueOf(state);
         } catch (IllegalArgumentException e) {
+            discardInterests();
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
             return;
         }
@@ -441,6 +446,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             if (numbered && consumer != null) {
                 route.setInDoubt(!nothingInDoubt);
             }
+            discardInterests();
             release();
         } else if (link != null) {
             // Until the peer has sent its mark, a delayed attach and detach could erase that of a newer connection.
@@ -469,5 +475,21 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     @Override
     public long sentBytes() {
         return link == null ? 0 : link().sentBytes();
+    }
+
+    /** An incomplete set of interests counts as connection memory, until topology memory covers the complete one. */
+    private void chargeInterests() {
+        long bytes = interestCodec == null ? 0 : interestCodec.heapBytes();
+        if (peer.session().connectionMemory().reserve(bytes - interestBytes) instanceof BrokerError refusal) {
+            discardInterests();
+            fail(Amqp10Error.of(refusal).toCondition());
+        } else {
+            interestBytes = bytes;
+        }
+    }
+
+    private void discardInterests() {
+        interestCodec = null;
+        chargeInterests();
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.bridge.BridgeInterest;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
@@ -32,5 +33,17 @@ class InterestCodecTest {
             assertThatThrownBy(() -> codec.decode(new LinkProperties().put(LinkProperties.key("interests"), part)))
                     .isInstanceOf(IllegalArgumentException.class);
         }
+    }
+
+    @Test
+    void shouldReportTheMemoryOfAnIncompleteSet() {
+        List<LinkProperties> parts =
+                InterestCodec.encode(Collections.nCopies(200, new BridgeInterest("x", "key", true, List.of("a"))));
+
+        parts.subList(0, parts.size() - 1).forEach(codec::decode);
+        assertThat(codec.heapBytes()).isGreaterThan(20_000);
+
+        assertThat(codec.decode(parts.getLast())).hasSize(200);
+        assertThat(codec.heapBytes()).isZero();
     }
 }
