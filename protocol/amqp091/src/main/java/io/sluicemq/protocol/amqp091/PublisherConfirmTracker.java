@@ -1,7 +1,9 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks one channel's publisher confirms (RabbitMQ extension, class confirm). After confirm.select, publishes are
@@ -10,7 +12,7 @@ import java.util.Arrays;
  * <p>Confirms are written at the end of the loop iteration. The resolved prefix is sent as one {@code multiple} frame
  * per run of equal outcomes. The rest are sent singly, so a slow queue delays only its own confirms.
  *
- * <p>Invariant: {@code states} covers {@code oldest} to {@code next − 1}; after a flush {@code oldest} is pending.
+ * <p>The memory is proportional to the unconfirmed publishes, however many others overtake a blocked one.
  */
 @LoopOwned
 final class PublisherConfirmTracker {
@@ -19,15 +21,12 @@ final class PublisherConfirmTracker {
         void confirm(long sequence, boolean multiple, boolean accepted);
     }
 
-    private static final byte PENDING = 0;
-    private static final byte ACCEPTED = 1;
-    private static final byte REJECTED = 2;
-    private static final byte WRITTEN = 3;
+    private static final int RETAINED_OUTCOMES = 128;
 
     private final Output output;
-    private byte[] states = new byte[64];
-    private long oldest = 1;
+    private final UnackedDeliveries<Boolean, @Nullable Void> pending = new UnackedDeliveries<>();
     private long next = 1;
+    /** The outcomes since the last flush: twice the sequence number, plus 1 if the publish was accepted. */
     private long[] resolved = new long[16];
     private int resolvedCount;
 
@@ -37,80 +36,47 @@ final class PublisherConfirmTracker {
 
     /** Registers a publish and returns its sequence number. */
     long nextSequence() {
-        if (next - oldest == states.length) {
-            grow();
-        }
-        states[index(next)] = PENDING;
+        pending.add(next, true, null);
         return next++;
     }
 
-    /** Returns the number of publishes from the oldest unconfirmed one onwards. */
+    /** Returns the number of publishes whose confirms have not been written. */
     long pendingCount() {
-        return next - oldest;
+        return (long) pending.size() + resolvedCount;
     }
 
-    private void grow() {
-        byte[] larger = new byte[states.length * 2];
-        for (long sequence = oldest; sequence < next; sequence++) {
-            larger[(int) (sequence & larger.length - 1)] = states[index(sequence)];
-        }
-        states = larger;
-    }
-
-    private int index(long sequence) {
-        return (int) (sequence & states.length - 1);
+    int capacity() {
+        return pending.capacity();
     }
 
     /** Records the outcome of a publish; returns true if it is the first since the last {@link #flush}. */
     boolean resolve(long sequence, boolean accepted) {
-        assert sequence >= oldest && sequence < next && states[index(sequence)] == PENDING : "confirmed twice";
-        states[index(sequence)] = accepted ? ACCEPTED : REJECTED;
+        Boolean removed = pending.remove(sequence);
+        assert removed != null : "confirmed twice";
         if (resolvedCount == resolved.length) {
             resolved = Arrays.copyOf(resolved, resolvedCount * 2);
         }
-        resolved[resolvedCount++] = sequence;
+        resolved[resolvedCount++] = sequence << 1 | (accepted ? 1 : 0);
         return resolvedCount == 1;
     }
 
     /** Writes all resolved confirms. */
     void flush() {
-        writeRuns();
+        Arrays.sort(resolved, 0, resolvedCount);
+        long oldestPending = pending.oldestId();
+        boolean multiple = false;
         for (int i = 0; i < resolvedCount; i++) {
-            long sequence = resolved[i];
-            if (sequence >= oldest) {
-                int index = index(sequence);
-                output.confirm(sequence, false, states[index] == ACCEPTED);
-                states[index] = WRITTEN;
+            long outcome = resolved[i] & 1;
+            boolean coveredByNext = i + 1 < resolvedCount && (resolved[i + 1] >> 1) < oldestPending
+                    && (resolved[i + 1] & 1) == outcome;
+            if (!coveredByNext) {
+                output.confirm(resolved[i] >> 1, multiple, outcome == 1);
             }
+            multiple = coveredByNext;
         }
         resolvedCount = 0;
-        if (resolved.length > 4096) {
-            resolved = new long[16];
-        }
-    }
-
-    private void writeRuns() {
-        byte outcome = WRITTEN;
-        long last = 0;
-        int count = 0;
-        for (; oldest < next; oldest++) {
-            byte state = states[index(oldest)];
-            if (state == PENDING) {
-                break;
-            }
-            if (state == WRITTEN) {
-                continue;
-            }
-            if (state != outcome && count > 0) {
-                output.confirm(last, count > 1, outcome == ACCEPTED);
-                count = 0;
-            }
-            outcome = state;
-            last = oldest;
-            count++;
-        }
-        if (count > 0) {
-            output.confirm(last, count > 1, outcome == ACCEPTED);
+        if (resolved.length > RETAINED_OUTCOMES) {
+            resolved = new long[RETAINED_OUTCOMES];
         }
     }
 }

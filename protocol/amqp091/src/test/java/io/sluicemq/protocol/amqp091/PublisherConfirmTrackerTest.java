@@ -234,4 +234,18 @@ class PublisherConfirmTrackerTest {
         confirms.flush();
         assertThat(waiting).isEqualTo(open);
     }
+
+    @Test
+    void shouldNotGrowWhileOtherPublishesOvertakeABlockedOne() {
+        PublisherConfirmTracker confirms = new PublisherConfirmTracker((_, multiple, _) -> assertThat(multiple).isFalse());
+        confirms.nextSequence();
+
+        for (int i = 0; i < 10_000; i++) {
+            confirms.resolve(confirms.nextSequence(), true);
+            confirms.flush();
+        }
+
+        assertThat(confirms.pendingCount()).isOne();
+        assertThat(confirms.capacity()).isLessThanOrEqualTo(64);
+    }
 }

@@ -32,9 +32,13 @@ public final class CommandQueue<C> {
         default void onReleased() {}
     }
 
+    /** A deque never shrinks, so one that has held more commands is replaced when it is empty. */
+    private static final int RETAINED_COMMANDS = 64;
+
     private final ProtocolConnection connection;
     private final Handler<C> handler;
-    private final ArrayDeque<C> queued = new ArrayDeque<>(0);
+    private ArrayDeque<C> queued = new ArrayDeque<>(0);
+    private boolean oversized;
     private int pendingRequests;
     private boolean draining;
     private boolean releasing;
@@ -64,6 +68,7 @@ public final class CommandQueue<C> {
 
     public void enqueue(C command) {
         queued.add(command);
+        oversized |= queued.size() > RETAINED_COMMANDS;
         connection.inbound().onCommandQueued(handler.sizeBytes(command));
     }
 
@@ -99,6 +104,10 @@ public final class CommandQueue<C> {
 
     private C dequeue() {
         C command = queued.removeFirst();
+        if (oversized && queued.isEmpty()) {
+            oversized = false;
+            queued = new ArrayDeque<>(0);
+        }
         connection.inbound().onCommandDequeued(handler.sizeBytes(command));
         return command;
     }

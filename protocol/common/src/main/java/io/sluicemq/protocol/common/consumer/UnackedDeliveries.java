@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public final class UnackedDeliveries<D, C extends @Nullable Object> {
 
     private static final int INITIAL_CAPACITY = 16;
+    /** A larger ring shrinks, because otherwise each channel would keep the memory of its largest backlog. */
+    private static final int RETAINED_CAPACITY = 64;
+    private static final int SHRINK_FACTOR = 8;
 
     /** Receives entries, oldest first. It may add and remove entries; those that it adds are not visited. */
     public interface Visitor<D, C extends @Nullable Object> {
@@ -37,7 +40,8 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         return live;
     }
 
-    int capacity() {
+    /** Returns the number of allocated slots. */
+    public int capacity() {
         return ids.length;
     }
 
@@ -48,7 +52,7 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
     /** Adds an entry; {@code id} must be greater than all previous IDs. */
     public void add(long id, D delivery, C consumer) {
         if (slots == ids.length) {
-            growOrCompact();
+            resize(Math.max(INITIAL_CAPACITY, live > slots / 2 ? ids.length * 2 : ids.length));
         }
         int at = index(slots++);
         ids[at] = id;
@@ -57,8 +61,7 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         live++;
     }
 
-    private void growOrCompact() {
-        int capacity = Math.max(INITIAL_CAPACITY, live > slots / 2 ? ids.length * 2 : ids.length);
+    private void resize(int capacity) {
         UnackedDeliveries<D, C> copy = new UnackedDeliveries<>();
         copy.ids = new long[capacity];
         copy.deliveries = new Object[capacity];
@@ -107,6 +110,11 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         int slot = lowerBound(id);
         int at = index(slot);
         return slot < slots && ids[at] == id && deliveries[at] != null ? at : -1;
+    }
+
+    /** Returns the lowest ID, or {@link Long#MAX_VALUE} if there is no entry. */
+    public long oldestId() {
+        return slots == 0 ? Long.MAX_VALUE : ids[head];
     }
 
     public boolean isOldest(long id) {
@@ -199,10 +207,11 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
     private void visit(int at, boolean remove, Visitor<D, C> visitor) {
         D delivery = deliveryAt(at);
         C consumer = (C) consumers[at];
+        long id = ids[at];
         if (remove) {
             clear(at);
         }
-        visitor.visit(ids[at], delivery, consumer);
+        visitor.visit(id, delivery, consumer);
     }
 
     private void clear(int at) {
@@ -215,6 +224,9 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         }
         while (slots > 0 && deliveries[index(slots - 1)] == null) {
             slots--;
+        }
+        if (ids.length > RETAINED_CAPACITY && live < ids.length / (2 * SHRINK_FACTOR)) {
+            resize(Math.max(RETAINED_CAPACITY, ids.length / SHRINK_FACTOR));
         }
     }
 }

@@ -108,4 +108,17 @@ class UnackedDeliveriesTest {
         unacked.removeUpTo(Long.MAX_VALUE, (t, d, c) -> order.add(t));
         assertThat(order).containsExactly(2L, 3L, 4L, 5L, 6L, 7L, 8L, 9L, 10L);
     }
+
+    @Test
+    void shouldShrinkAfterABacklog() {
+        for (long tag = 1; tag <= 10_000; tag++) {
+            unacked.add(tag, tag, null);
+        }
+
+        unacked.removeRange(2, 9_999, (tag, delivery, _) -> assertThat(delivery).isEqualTo(tag));
+
+        assertThat(unacked.size()).isEqualTo(2);
+        assertThat(List.of(unacked.get(1), unacked.get(10_000))).containsExactly(1L, 10_000L);
+        assertThat(unacked.capacity()).isLessThanOrEqualTo(64);
+    }
 }
