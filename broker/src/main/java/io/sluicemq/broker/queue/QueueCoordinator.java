@@ -367,12 +367,14 @@ final class QueueCoordinator extends QueueState {
         groups.close();
         expiryTimer.stop();
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
+            consumer.onQueueDeleted(loop());
             consumers.remove(consumer);
             consumerOperations.end(consumer);
             consumerOperations.count(consumer, -1);
             ConsumerTarget sink = consumer.sink();
             consumer.send(loop(), () -> sink.onCancelled("queue '" + name() + "' was deleted"));
         }
+        dispatcher.onQueueDeleted(facade.spec());
         if (bridges != null) {
             bridges.onRemoved();
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.routing;
 
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import java.math.BigDecimal;
@@ -16,6 +17,8 @@ public final class HeapSizeEstimator {
 
     /** Includes a capacity account. */
     private static final int EXCHANGE_BYTES = 1024;
+    /** Measured: 3.9 KiB when new, and up to 4.7 KiB after use, with its name and the ten JMS priorities. */
+    private static final int QUEUE_BYTES = 4608;
     private static final int BINDING_BYTES = 640;
     private static final int TOPIC_WORD_BYTES = 192;
     private static final int HEADER_CRITERION_BYTES = 256;
@@ -33,6 +36,11 @@ public final class HeapSizeEstimator {
     /** @param selector may be null */
     public static long ofSelector(@Nullable MessageFilter selector) {
         return selector == null ? 0 : SELECTOR_CHARACTER_BYTES * selector.text().length();
+    }
+
+    /** Estimates an empty queue with up to ten priority levels. */
+    public static long ofQueue(QueueSpec spec, @Nullable MessageFilter selector) {
+        return QUEUE_BYTES + ofValue(spec.name()) + ofValue(spec.arguments()) + ofSelector(selector);
     }
 
     public static long ofExchange(ExchangeSpec spec) {

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A consumer's handle on the session's loop; forwards each call to the queue's loop. */
 @LoopOwned
-final class ConsumerProxy implements ConsumerHandle {
+final class ConsumerProxy implements ConsumerHandle, QueueConsumer.Owner {
 
     private final ServerSession session;
     private final QueueProxy proxy;
@@ -112,5 +112,15 @@ final class ConsumerProxy implements ConsumerHandle {
     @Override
     public void pause(PauseReason pause) {
         proxy.run(session.loop(), () -> proxy.queue().consumers().pause(consumer, pause));
+    }
+
+    @Override
+    public void onQueueDeleted() {
+        session.consumers().removeConsumer(this);
+    }
+
+    @Override
+    public void onReleased() {
+        session.connectionMemory().adjust(-SessionBudget.bytesOf(spec()));
     }
 }

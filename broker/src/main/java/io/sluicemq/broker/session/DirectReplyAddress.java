@@ -63,7 +63,8 @@ final class DirectReplyAddress implements ReplyAddress {
     static void deliver(SessionRegistry registry, Message message) {
         DirectReplyAddress target = registry.replyAddresses.get(message.routingKey());
         if (target == null || target.unwrittenBytes >= WINDOW_BYTES
-                || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES) {
+                || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES
+                || target.session.consumers().exceedsReplyShare()) {
             registry.context.counters.increment(Counter.DROPPED_REPLIES);
             if (target != null) {
                 Bound.DIRECT_REPLIES.reached(target.session, 1);

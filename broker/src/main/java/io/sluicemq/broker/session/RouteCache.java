@@ -16,6 +16,7 @@ import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
+import java.lang.ref.SoftReference;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,8 @@ final class RouteCache {
 
     private static final int SLOTS = 64;
     private static final int MAX_TARGETS = 64;
+    private static final int ENTRY_BYTES = 1024;
+    private static final SoftReference<RoutingResult> NO_ROUTE = new SoftReference<>(RoutingResult.EMPTY);
 
     private static final class Entry {
         String exchange = "";
@@ -39,19 +42,19 @@ final class RouteCache {
         Object stamp;
         @Nullable
         RoutingRules rules;
-        RoutingResult route = RoutingResult.EMPTY;
+        /** Soft, because a stale route refers to deleted queues, which no budget covers. */
+        SoftReference<RoutingResult> route = NO_ROUTE;
         /** The permissions that allowed this route, or null if unchecked. */
         @Nullable
         VirtualHostPermissions allowedBy;
     }
 
     private final MessageRouter<QueueProxy> router;
-    private final LongConsumer onWork;
+    private final SessionBudget budget;
     private Entry @Nullable [] slots;
 
-    /** @param onWork receives the matching work of each route that was not cached */
-    RouteCache(MessageRouter<QueueProxy> router, LongConsumer onWork) {
-        this.onWork = onWork;
+    RouteCache(MessageRouter<QueueProxy> router, SessionBudget budget) {
+        this.budget = budget;
         this.router = router;
     }
 
@@ -88,8 +91,8 @@ final class RouteCache {
                 cached.allowedBy = allowedBy;
             }
         }
-        if (cached != null && cached.version == table.version()) {
-            return cached.route;
+        if (cached != null && cached.version == table.version() && cached.route.get() instanceof RoutingResult known) {
+            return known;
         }
         Exchange<QueueProxy> exchange = table.exchange(message.exchange());
         if (exchange == null) {
@@ -102,9 +105,10 @@ final class RouteCache {
         if (stamp != null && message.scope() != AddressScope.NONE) {
             stamp = table.version(); // the route also depends on the address
         }
-        if (cached != null && stamp != null && cached.stamp == stamp) {
+        if (cached != null && stamp != null && cached.stamp == stamp
+                && cached.route.get() instanceof RoutingResult known) {
             cached.version = table.version();
-            return cached.route;
+            return known;
         }
         TargetQueueSet<QueueProxy> routes = router.targets();
         RoutingResult route;
@@ -117,7 +121,7 @@ final class RouteCache {
         } catch (MatchingLimitException e) {
             return PublishRefusal.MATCHING_LIMIT;
         } finally {
-            onWork.accept(routes.work());
+            budget.chargeWork(routes.work());
             routes.clear();
         }
         if (entry != null && useIndex) {
@@ -130,20 +134,20 @@ final class RouteCache {
             entry.version = cacheable ? table.version() : null;
             entry.stamp = cacheable && !router.isDiverted() ? stamp : null;
             entry.rules = rules;
-            entry.route = cacheable ? route : RoutingResult.EMPTY;
+            entry.route = cacheable ? new SoftReference<>(route) : NO_ROUTE;
             entry.allowedBy = allowedBy;
         }
         return route;
     }
 
-    private Entry entry(String exchange, String routingKey) {
+    private @Nullable Entry entry(String exchange, String routingKey) {
         if (slots == null) {
             slots = new Entry[SLOTS];
         }
         int hash = exchange.hashCode() * 31 + routingKey.hashCode();
         int index = (hash ^ hash >>> 16) & SLOTS - 1;
         Entry entry = slots[index];
-        if (entry == null) {
+        if (entry == null && budget.tryGrowCache(ENTRY_BYTES)) {
             entry = new Entry();
             slots[index] = entry;
         }

@@ -20,15 +20,21 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class SessionBudget implements ConnectionMemory {
 
-    static final long CHANNEL_BYTES = 1024;
-
     private static final long CONNECTION_BYTES = 6144;
     private static final long CONSUMER_BYTES = 512;
+    /** The first slots count as part of the connection, because most clients use only a few short names. */
+    private static final long UNCHARGED_CACHE_BYTES = 4096;
+    /** Caches grow only while their user has less than a quarter of its limit. */
+    private static final int CACHE_DIVISOR = 4;
+    /** The misses after a refusal that do not take the ledger's lock. */
+    private static final int CACHE_BACKOFF_MISSES = 1024;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
     private final Share memory;
     private long usedBytes;
+    private long cacheBytes;
+    private int cacheBackoff;
     private long fanOutCost;
     private boolean yielding;
     private int yields;
@@ -86,6 +92,24 @@ final class SessionBudget implements ConnectionMemory {
             usedBytes += deltaBytes;
             memory.acquire(deltaBytes);
         }
+    }
+
+    @Override
+    public boolean tryGrowCache(int bytes) {
+        if (cacheBackoff > 0) {
+            cacheBackoff--;
+            return false;
+        }
+        if (cacheBytes + bytes > UNCHARGED_CACHE_BYTES) {
+            Share user = memory.parent();
+            if (user.used() + bytes > user.limit() / CACHE_DIVISOR) {
+                cacheBackoff = CACHE_BACKOFF_MISSES;
+                return false;
+            }
+            adjust(bytes);
+        }
+        cacheBytes += bytes;
+        return true;
     }
 
     /** Pauses the connection's input until its next turn if the loop's slice of matching work is exhausted. */

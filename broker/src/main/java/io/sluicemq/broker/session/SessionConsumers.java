@@ -12,6 +12,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -32,6 +33,9 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionConsumers implements ConsumerOperations {
 
+    /** Unwritten replies are charged in whole blocks, so that a client that reads them never takes the ledger's lock. */
+    private static final long REPLY_BLOCK_BYTES = 64 << 10;
+
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopContext context;
@@ -42,6 +46,7 @@ public final class SessionConsumers implements ConsumerOperations {
     private final Set<ConsumerProxy> consumers = new HashSet<>();
     private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
     private long unwrittenReplyBytes;
+    private int unsettledGets;
 
     SessionConsumers(
             ServerSession session, SessionRegistry registry, SessionBudget budget, Authorizer authorizer,
@@ -85,6 +90,7 @@ public final class SessionConsumers implements ConsumerOperations {
             consumer.acknowledgeCopies();
         }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
+        consumer.setOwner(handle);
         consumers.add(handle);
         protocol.consumers++;
         proxy.run(context.loop, () -> {
@@ -94,6 +100,7 @@ public final class SessionConsumers implements ConsumerOperations {
             if (error != null) {
                 queue.loop().send(context.loop, () -> {
                     removeConsumer(handle);
+                    handle.onReleased();
                     response.failed(context.loop, error);
                 });
             } else {
@@ -114,7 +121,6 @@ public final class SessionConsumers implements ConsumerOperations {
     void removeConsumer(ConsumerProxy handle) {
         if (consumers.remove(handle)) {
             protocol.consumers--;
-            budget.adjust(-SessionBudget.bytesOf(handle.spec()));
         }
     }
 
@@ -141,12 +147,42 @@ public final class SessionConsumers implements ConsumerOperations {
                     "a non-destructive queue needs a consumer, because a get would always return the same message"));
             return;
         }
-        CrossLoopCallback<@Nullable Delivery> response = session.crossLoop(callback);
         ConsumerSpec once = new ConsumerSpec(
                 name, "", settled, false, false, 0, false, 0,
                 session.isAdmin() ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
         QueueConsumer consumer = proxy.newConsumer(
                 once, new GetTarget(constraint, onAckTimeout, callback), context.loop, session);
+        if (settled || session.isAdmin()) {
+            startGet(proxy, consumer, callback);
+            return;
+        }
+        // The delivery retains its consumer. One is always allowed, so that a client at its limit can empty a queue.
+        long bytes = SessionBudget.bytesOf(once);
+        if (unsettledGets == 0) {
+            budget.adjust(bytes);
+        } else if (rejectIf(budget.reserve(bytes), callback)) {
+            return;
+        }
+        unsettledGets++;
+        QueueConsumer.Owner owner = () -> {
+            unsettledGets--;
+            budget.adjust(-bytes);
+        };
+        consumer.setOwner(owner);
+        startGet(proxy, consumer, Callback.<@Nullable Delivery>of(_ -> {
+            owner.onReleased();
+            callback.onSuccess(null);
+        }, error -> {
+            owner.onReleased();
+            callback.onFailure(error);
+        }));
+    }
+
+    /** @param withoutMessage completes only if the consumer receives no delivery */
+    private void startGet(QueueProxy proxy, QueueConsumer consumer, Callback<@Nullable Delivery> withoutMessage) {
+        CrossLoopCallback<@Nullable Delivery> response = session.crossLoop(withoutMessage);
+        String name = consumer.spec().queue();
+        boolean settled = consumer.isPresettled();
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
@@ -234,10 +270,19 @@ public final class SessionConsumers implements ConsumerOperations {
         return unwrittenReplyBytes;
     }
 
+    boolean exceedsReplyShare() {
+        return unwrittenReplyBytes >= REPLY_BLOCK_BYTES
+                && !session.share(Resource.UNACKNOWLEDGED_MEMORY).fits(REPLY_BLOCK_BYTES);
+    }
+
     /** Adjusts the bytes of direct replies not yet written to the socket. */
     void unwrittenReplies(long deltaBytes) {
         long before = unwrittenReplyBytes;
         unwrittenReplyBytes += deltaBytes;
+        long blocks = unwrittenReplyBytes / REPLY_BLOCK_BYTES - before / REPLY_BLOCK_BYTES;
+        if (blocks != 0) {
+            session.share(Resource.UNACKNOWLEDGED_MEMORY).acquire(blocks * REPLY_BLOCK_BYTES);
+        }
         context.memory.adjust(
                 deltaBytes, MemoryBudget.largePart(unwrittenReplyBytes) - MemoryBudget.largePart(before));
     }

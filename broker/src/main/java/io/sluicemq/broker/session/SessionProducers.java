@@ -91,7 +91,7 @@ public final class SessionProducers
         this.registry = registry;
         this.budget = budget;
         this.authorizer = authorizer;
-        this.routeCache = new RouteCache(registry.router, budget::chargeWork);
+        this.routeCache = new RouteCache(registry.router, budget);
         this.pendingRoutes = new PendingRoutes(context, budget);
         this.listener = spec.listener();
         this.input = context.memory.input().open(host.holder().user(spec.user().id()), this);

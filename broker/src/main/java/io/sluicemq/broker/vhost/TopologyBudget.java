@@ -27,9 +27,6 @@ final class TopologyBudget {
 
     private record Charge(Holder holder, long bytes) {}
 
-    /** Measured: 3.9 KiB when new, and up to 4.7 KiB after use, with its name and the ten JMS priorities. */
-    private static final int QUEUE_BYTES = 4608;
-
     private static final int JMS_MAX_PRIORITY = 9;
     private static final long PRIORITY_LEVEL_BYTES = 128;
 
@@ -41,9 +38,8 @@ final class TopologyBudget {
     }
 
     static long bytesOf(QueueSpec spec, QueueOptions options) {
-        return QUEUE_BYTES + HeapSizeEstimator.ofValue(spec.name()) + HeapSizeEstimator.ofValue(spec.arguments())
-                + PRIORITY_LEVEL_BYTES * Math.max(0, options.maxPriority() - JMS_MAX_PRIORITY)
-                + HeapSizeEstimator.ofSelector(options.filter());
+        return HeapSizeEstimator.ofQueue(spec, options.filter())
+                + PRIORITY_LEVEL_BYTES * Math.max(0, options.maxPriority() - JMS_MAX_PRIORITY);
     }
 
     /** The table must contain the binding's source. */

@@ -5,10 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ManagementService;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -55,5 +58,104 @@ class ConnectionMemoryTest {
         broker.settle();
         assertThat(broker.counters().get(Counter.MANAGEMENT_REQUESTS)).isEqualTo(2);
         assertThat(memory.used()).isZero();
+    }
+
+    private void deleteQueue() {
+        client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
+    }
+
+    private void fillQueue(int messages) {
+        client.declares("q", Map.of());
+        IntStream.range(0, messages).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));
+    }
+
+    @Test
+    void shouldReleaseAConsumerWhoseQueueIsDeleted() {
+        long before = memory.used();
+        TestConsumer consumer = client.consumes(client.declares("q", Map.of()), 0);
+
+        deleteQueue();
+
+        assertThat(memory.used()).isEqualTo(before);
+        client.<Void>asks(consumer.port::cancel).result();
+        assertThat(memory.used()).isEqualTo(before);
+    }
+
+    @Test
+    void shouldChargeACancelledConsumerAndADeletedQueueUntilTheLastAcknowledgement() {
+        ResourceLedger topology = broker.engine.topologyMemory();
+        List<Long> idle = List.of(memory.used(), topology.used());
+        fillQueue(2);
+        TestConsumer consumer = client.consumes("q", 0);
+        List<Long> active = List.of(memory.used(), topology.used());
+
+        client.<Void>asks(consumer.port::cancel).result();
+        deleteQueue();
+        consumer.settles(0, Delivery.Outcome.ACCEPTED);
+        assertThat(List.of(memory.used(), topology.used())).isEqualTo(active);
+
+        consumer.settles(1, Delivery.Outcome.ACCEPTED);
+        assertThat(List.of(memory.used(), topology.used())).isEqualTo(idle);
+    }
+
+    @Test
+    void shouldAllowOneUnacknowledgedGetAtTheLimit() {
+        fillQueue(2);
+        long before = memory.used();
+        memory.capacity(1);
+
+        Delivery first = client.gets("q");
+        assertThat(client.<Delivery>asks(reply -> client.client.consumers().get("q", false, reply)).error())
+                .isInstanceOf(BrokerError.Overloaded.class);
+
+        client.settles(first, Delivery.Outcome.ACCEPTED);
+        client.settles(client.gets("q"), Delivery.Outcome.ACCEPTED);
+        assertThat(client.gets("q")).isNull();
+        assertThat(memory.used()).isEqualTo(before);
+    }
+
+    @Test
+    void shouldRouteWithoutCachingBeyondAQuarterOfTheShare() {
+        memory.capacity(100 << 10);
+        client.binds("amq.fanout", client.declares("q", Map.of()));
+
+        IntStream.range(0, 200).forEach(key -> client.publishes(TestBroker.message("amq.fanout", "" + key, "m")));
+
+        assertThat(client.depth("q")).isEqualTo(200);
+        assertThat(memory.used()).isBetween(15L << 10, 25L << 10);
+    }
+
+    @Test
+    void shouldDropUnreadDirectRepliesAtTheShareOfTheirConnection() {
+        ResourceLedger unread = broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY);
+        unread.capacity(1 << 20);
+        TestConsumer replies = new TestConsumer(client);
+        var address = client.loop.call(() -> client.client.consumers().openReplyAddress(replies));
+
+        IntStream.range(0, 64).forEach(_ -> client.publishes(TestBroker.message("", address.name(), "x".repeat(32 << 10))));
+
+        assertThat(replies.deliveries).hasSizeBetween(20, 26);
+        client.does(address::close);
+        assertThat(unread.used()).isZero();
+    }
+
+    @Test
+    void shouldChargeTheDeliveryCountsOfPagedMessages() {
+        assertThat(pagedBytesAfter(Delivery.Outcome.REQUEUED) - pagedBytesAfter(Delivery.Outcome.RELEASED))
+                .isGreaterThan(100 * 64);
+    }
+
+    /** Returns the memory of a recovered backlog whose messages were all returned once. */
+    private static long pagedBytesAfter(Delivery.Outcome outcome) {
+        JournaledTestBroker own = JournaledTestBroker.fresh(1);
+        TestClient user = own.connect(0);
+        user.declaresDurable("q", Map.of("x-delivery-limit", 10));
+        List<Delivery> taken = new ArrayList<>();
+        for (int i = 0; i < 200; i++) {
+            user.publishes(TestBroker.persistent("", "q", "m"));
+            taken.add(user.gets("q"));
+        }
+        user.settlesAll(taken, outcome);
+        return own.stopAndReopen().messageBytes();
     }
 }

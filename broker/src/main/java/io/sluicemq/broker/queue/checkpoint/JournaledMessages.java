@@ -28,6 +28,7 @@ public final class JournaledMessages {
     private static final int MARK_RECORD_BYTES = 512;
     /** Beyond this many entries of {@link #failed}, compaction advances {@link #recoveredUpTo} instead of adding one. */
     private static final int MAX_MOVED_MARKS = 16_384;
+    private static final long DELIVERY_COUNT_BYTES = 64;
 
     private final ReadyMessages ready;
     private final UnackedMessages unsettled;
@@ -253,6 +254,11 @@ public final class JournaledMessages {
 
     Map<Long, Integer> failed() {
         return failed;
+    }
+
+    /** Estimates the heap that the delivery counts of paged messages use. */
+    public long deliveryCountBytes() {
+        return DELIVERY_COUNT_BYTES * (failed.size() + failedTransient.size());
     }
 
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class UndeliverableHereIndex {
 
     private static final QueueConsumer[] NONE = {};
+    private static final long PAGED_MARK_BYTES = 88;
 
     private final QueueConsumers consumers;
     /** The marks of paged messages, by position. */
@@ -118,5 +119,10 @@ public final class UndeliverableHereIndex {
         }
         paged.replaceAll((position, all) -> live(all));
         paged.values().removeIf(all -> all.length == 0);
+    }
+
+    /** Estimates the heap that the marks of paged messages use. */
+    public long pagedBytes() {
+        return PAGED_MARK_BYTES * paged.size();
     }
 }

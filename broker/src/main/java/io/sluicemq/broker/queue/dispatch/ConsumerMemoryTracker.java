@@ -3,12 +3,14 @@ package io.sluicemq.broker.queue.dispatch;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
 import java.util.IdentityHashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -38,6 +40,8 @@ final class ConsumerMemoryTracker {
     private @Nullable OneShotTimer stallTimer;
     /** By connection, so that gets and resubscriptions do not evade the limit. Null until first needed. */
     private @Nullable Map<ConnectionIdentity, UnackedAllowance> allowances;
+
+    private long deletedQueueBytes;
 
     ConsumerMemoryTracker(QueueState queue, Runnable dispatch) {
         this.queue = queue;
@@ -178,6 +182,7 @@ final class ConsumerMemoryTracker {
             consumer.allowance.remove(message);
             removeIfUnused(consumer, consumer.allowance);
         }
+        consumer.releaseIfUnused(queue.loop());
     }
 
     /** Call once, after {@link QueueConsumer#end}. The protocol has its own holds for what it is still sending. */
@@ -194,11 +199,27 @@ final class ConsumerMemoryTracker {
                     () -> consumer.clientLoop().send(queue.loop(), () -> consumer.unsent.releaseUpTo(Long.MAX_VALUE))));
         }
         updateInFlight(consumer);
+        consumer.releaseIfUnused(queue.loop());
+    }
+
+    /** Unacknowledged deliveries keep a deleted queue on the heap, so it counts as topology memory until they end. */
+    void onQueueDeleted(QueueSpec spec) {
+        if (allowances != null && !allowances.isEmpty()) {
+            chargeDeletedQueue(HeapSizeEstimator.ofQueue(spec, queue.options().filter()));
+        }
+    }
+
+    private void chargeDeletedQueue(long deltaBytes) {
+        deletedQueueBytes += deltaBytes;
+        queue.services.topologyMemory().ledger().share(queue.holder).acquire(deltaBytes);
     }
 
     private void removeIfUnused(QueueConsumer consumer, UnackedAllowance allowance) {
         if (allowances != null && allowance.consumers == 0 && allowance.messages() == 0) {
             allowances.remove(consumer.client());
+            if (deletedQueueBytes > 0 && allowances.isEmpty()) {
+                chargeDeletedQueue(-deletedQueueBytes);
+            }
         }
     }
 }

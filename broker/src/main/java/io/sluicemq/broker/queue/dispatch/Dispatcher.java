@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
@@ -452,6 +453,7 @@ public final class Dispatcher {
             consumer.cursor().onRequeued(queue.ready.level(copy), copy.sequence);
             reoffer(consumer);
         }
+        consumer.releaseIfUnused(queue.loop());
         if (completion != null) {
             completion.succeed(queue.loop());
         }
@@ -514,6 +516,11 @@ public final class Dispatcher {
 
     public void onConsumerEnded(QueueConsumer consumer) {
         consumerMemory.onEnded(consumer);
+    }
+
+    /** Call after all consumers have ended. */
+    public void onQueueDeleted(QueueSpec spec) {
+        consumerMemory.onQueueDeleted(spec);
     }
 
     /** Returns the number of a connection's unacknowledged messages if it may receive no more, otherwise 0. */

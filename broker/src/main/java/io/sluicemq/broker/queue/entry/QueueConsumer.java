@@ -21,6 +21,16 @@ import org.jspecify.annotations.Nullable;
  */
 public final class QueueConsumer {
 
+    /** The session that accounts for a consumer. Both methods run on the client's loop, at most once. */
+    public interface Owner {
+
+        /** The consumer has ended because its queue was deleted. */
+        default void onQueueDeleted() {}
+
+        /** The consumer has ended, and no unacknowledged delivery refers to it any more. */
+        void onReleased();
+    }
+
     /** Maximum bytes in flight between a queue and one consumer's socket. */
     public static final int WINDOW_BYTES = 256 * 1024;
 
@@ -80,6 +90,7 @@ public final class QueueConsumer {
     /** Whether the consumer is a link that empties a draining shard. */
     public boolean ignoresQueuePause;
     private boolean ended;
+    private @Nullable Owner owner;
     private int unsettled;
     private long settledMessages;
     private long unsettledBytes;
@@ -233,6 +244,26 @@ public final class QueueConsumer {
 
     public void end() {
         ended = true;
+    }
+
+    /** Call before the consumer is passed to its queue. */
+    public void setOwner(Owner session) {
+        owner = session;
+    }
+
+    /** Tells the owner of a consumer that has not ended yet that its queue is deleted. */
+    public void onQueueDeleted(Loop loop) {
+        if (owner != null) {
+            send(loop, owner::onQueueDeleted);
+        }
+    }
+
+    /** Call after the consumer has ended, and after each settlement. */
+    public void releaseIfUnused(Loop loop) {
+        if (ended && unsettled == 0 && (copies == null || copies.isEmpty()) && owner instanceof Owner session) {
+            owner = null;
+            loop.send(clientLoop, session::onReleased);
+        }
     }
 
     /** Returns whether it scans for messages instead of taking the head of the queue. */

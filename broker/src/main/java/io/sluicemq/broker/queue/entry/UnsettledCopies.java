@@ -56,6 +56,10 @@ public final class UnsettledCopies {
         return again;
     }
 
+    boolean isEmpty() {
+        return unsettled == 0;
+    }
+
     private static Key keyOf(QueueEntry copy) {
         return new Key(copy.message.priority(), copy.sequence);
     }

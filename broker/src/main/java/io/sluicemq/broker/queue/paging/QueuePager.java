@@ -386,6 +386,7 @@ public final class QueuePager {
 
     public void updateMemoryUsage() {
         long bytes = charges.bytes();
+        boolean anyPaged = false;
         pinned = 0;
         pinnedBytes = 0;
         for (int level = 0; level < ready.levels(); level++) {
@@ -395,9 +396,13 @@ public final class QueuePager {
                     index.trim(queue.journal.indexBlocks(), this::updateMemoryUsage);
                 }
                 bytes += index.indexBytes();
+                anyPaged |= index.size() > 0;
                 pinned += index.pinned();
                 pinnedBytes += index.pinnedBytes();
             }
+        }
+        if (anyPaged) {
+            bytes += queue.journaled.deliveryCountBytes() + queue.undeliverable.pagedBytes();
         }
         if (bytes != indexBytes) {
             long delta = bytes - indexBytes;

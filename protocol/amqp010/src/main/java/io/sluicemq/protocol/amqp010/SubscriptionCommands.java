@@ -1,7 +1,9 @@
 package io.sluicemq.protocol.amqp010;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.common.jms.MessageIdAliases;
@@ -25,6 +27,9 @@ final class SubscriptionCommands {
     /** Qpid JMS sends it for a browser, but on this version detects the end of the queue with message.flush. */
     private static final String AUTO_CLOSE = "x-filter-auto-close";
 
+    /** A subscription outlives its consumer if the session deletes the queue, so it has a charge of its own. */
+    private static final long SUBSCRIPTION_BYTES = 1024;
+
     private final Amqp010Session session;
     private final OutgoingTransfers outgoing;
     private final Map<String, Amqp010Subscription> subscriptions = new LinkedHashMap<>();
@@ -44,11 +49,18 @@ final class SubscriptionCommands {
         }
         Amqp010Subscription subscription =
                 new Amqp010Subscription(session, outgoing, spec, !command.choice("accept-mode"));
-        if (subscriptions.putIfAbsent(spec.tag(), subscription) == null) {
-            subscription.subscribe(spec, session.request(id, _ -> session.complete(id)));
-        } else {
+        if (subscriptions.containsKey(spec.tag())) {
             session.fail(id, ExecutionError.NOT_ALLOWED, "destination '" + spec.tag() + "' is already in use");
+        } else if (memory().reserve(SUBSCRIPTION_BYTES) instanceof BrokerError refusal) {
+            session.fail(id, refusal);
+        } else {
+            subscriptions.put(spec.tag(), subscription);
+            subscription.subscribe(spec, session.request(id, _ -> session.complete(id)));
         }
+    }
+
+    private ConnectionMemory memory() {
+        return session.connection().session().connectionMemory();
     }
 
     private ConsumerSpec toSpec(EncodedStruct command) {
@@ -104,6 +116,7 @@ final class SubscriptionCommands {
             }
             case MESSAGE_CANCEL -> {
                 subscriptions.remove(destination);
+                memory().adjust(-SUBSCRIPTION_BYTES);
                 outgoing.onCancelled(subscription);
                 subscription.cancel(begin(id));
             }
@@ -129,6 +142,7 @@ final class SubscriptionCommands {
             session.commands().beginRequest();
             subscription.cancel(session.commands()::endRequest);
         }
+        memory().adjust(-SUBSCRIPTION_BYTES * subscriptions.size());
         subscriptions.clear();
     }
 

@@ -414,4 +414,16 @@ class Amqp010SessionIT {
         assertThat(broker.counters().connections()).isZero();
         assertThat(broker.counters().unsettledMessages()).isZero();
     }
+
+    @Test
+    void shouldChargeASubscriptionToADeletedQueueUntilItIsCancelled() {
+        long before = broker.connectionBytes();
+        consumer.subscribe("q", false);
+
+        consumer.send(StructType.QUEUE_DELETE.builder().set("queue", "q"));
+        assertThat(broker.connectionBytes()).isGreaterThan(before);
+
+        consumer.send(StructType.MESSAGE_CANCEL.builder().set("destination", "q"));
+        assertThat(broker.connectionBytes()).isEqualTo(before);
+    }
 }

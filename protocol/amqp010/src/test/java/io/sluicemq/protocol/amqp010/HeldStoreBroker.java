@@ -159,4 +159,8 @@ final class HeldStoreBroker implements Authenticator {
     public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop on, Callback<UserPrincipal> reply) {
         throw new AssertionError("AMQP 0-10 cannot renew a secret");
     }
+
+    long connectionBytes() {
+        return engine.connectionMemory().used();
+    }
 }

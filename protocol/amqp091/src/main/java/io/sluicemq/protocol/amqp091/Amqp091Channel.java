@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
@@ -54,6 +55,8 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
     private boolean peerClosedToo;
     /** Whether close-ok waits until parked publishes are stored and confirmed. Counts as one pending request. */
     private boolean closeDeferred;
+    /** The charge of a released channel that stays on the heap until the client sends close-ok. */
+    private long retainedBytes;
 
     Amqp091Channel(Amqp091Connection connection, int number) {
         this.connection = connection;
@@ -123,10 +126,14 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
 
     /** A new channel has taken this number, so a deferred close-ok must not be sent. */
     void onReplaced() {
-        if (closeDeferred) {
-            phase = Phase.CLOSED;
-            stopWaitingForParked();
-        }
+        phase = Phase.CLOSED;
+        setRetainedBytes(0);
+        stopWaitingForParked();
+    }
+
+    private void setRetainedBytes(long bytes) {
+        connection.session().connectionMemory().adjust(bytes - retainedBytes);
+        retainedBytes = bytes;
     }
 
     /** Whether the channel has consumers or unacknowledged deliveries. */
@@ -523,12 +530,15 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         if (phase == Phase.CLOSING) {
             connection.channelClosed(this);
             phase = Phase.CLOSED;
+        } else if (phase == Phase.FAILED) {
+            setRetainedBytes(ConnectionMemory.CHANNEL_BYTES);
         }
         connection.onChannelReleased();
     }
 
     private void onCloseOk() {
         phase = Phase.CLOSED;
+        setRetainedBytes(0);
         connection.removeChannel(this);
     }
 }

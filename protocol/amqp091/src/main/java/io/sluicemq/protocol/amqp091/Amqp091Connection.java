@@ -46,7 +46,8 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     private static final Logger LOG = LoggerFactory.getLogger(Amqp091Connection.class);
 
     private final Amqp091Options options;
-    private final ShortStringCache strings = new ShortStringCache();
+    private final ShortStringCache strings =
+            new ShortStringCache(bytes -> hasSession() && session().connectionMemory().tryGrowCache(bytes));
     private final FrameDecoder decoder = new FrameDecoder(strings);
     private final Amqp091Handshake handshake;
 

@@ -403,4 +403,18 @@ class Amqp091BrokerIT {
             peer.dropSocket();
         }
     }
+
+    @Test
+    void shouldChargeAFailedChannelUntilTheClientConfirmsItsClose() {
+        Amqp091TestPeer peer = connect(0);
+        long open = broker.connectionMemory().used();
+
+        peer.send(RawFrames.ack(1, 7, false));
+        peer.expect(1, MethodId.CHANNEL_CLOSE);
+        assertThat(broker.connectionMemory().used()).isEqualTo(open);
+
+        peer.send(RawFrames.channelCloseOk(1));
+        peer.openChannel(1);
+        assertThat(broker.connectionMemory().used()).isEqualTo(open);
+    }
 }

@@ -451,7 +451,20 @@ final class StubBrokerSession
 
     @Override
     public ConnectionMemory connectionMemory() {
-        throw new UnsupportedOperationException();
+        return new ConnectionMemory() {
+            @Override
+            public BrokerError reserve(long bytes) {
+                return null;
+            }
+
+            @Override
+            public void adjust(long deltaBytes) {}
+
+            @Override
+            public boolean tryGrowCache(int bytes) {
+                return true;
+            }
+        };
     }
 
     @Override

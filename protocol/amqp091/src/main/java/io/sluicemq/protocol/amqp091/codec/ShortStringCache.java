@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import java.util.Arrays;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,9 +13,22 @@ public final class ShortStringCache {
     private static final int SLOT_BITS = 7;
     private static final int SLOTS = 1 << SLOT_BITS;
     private static final long MIX = 0x9E37_79B9_7F4A_7C15L;
+    /** The heap size of the longest ASCII string. */
+    private static final int SLOT_BYTES = 600;
 
+    private final IntPredicate mayGrow;
     private ShortString @Nullable [] received;
     private ShortString @Nullable [] sent;
+
+    /** Creates a cache that may use all of its slots. */
+    public ShortStringCache() {
+        this(_ -> true);
+    }
+
+    /** @param mayGrow reserves the bytes of a slot before its first use; if it returns false, the slot stays empty */
+    public ShortStringCache(IntPredicate mayGrow) {
+        this.mayGrow = mayGrow;
+    }
 
     /** @throws ProtocolFaultException 502 if {@code bytes[from, from + length)} is not valid UTF-8 */
     ShortString decode(byte[] bytes, int from, int length) {
@@ -34,7 +48,9 @@ public final class ShortStringCache {
             throw ProtocolFaultException.syntax("short string is not UTF-8");
         }
         ShortString fresh = new ShortString(text, ShortString.prefixed(bytes, from, length));
-        received[slot] = fresh;
+        if (known != null || mayGrow.test(SLOT_BYTES)) {
+            received[slot] = fresh;
+        }
         return fresh;
     }
 
@@ -53,7 +69,9 @@ public final class ShortStringCache {
             return known;
         }
         ShortString fresh = ShortString.of(value);
-        sent[slot] = fresh;
+        if (known != null || mayGrow.test(SLOT_BYTES)) {
+            sent[slot] = fresh;
+        }
         return fresh;
     }
 

@@ -64,4 +64,13 @@ class ShortStringCacheTest {
         byte[] bytes = ("__" + text + "__").getBytes(StandardCharsets.UTF_8);
         return cache.decode(bytes, 2, bytes.length - 4);
     }
+
+    @Test
+    void shouldRetainNothingWithoutMemory() {
+        ShortStringCache refused = new ShortStringCache(_ -> false);
+        byte[] name = {'q'};
+
+        assertThat(refused.of("q")).isNotSameAs(refused.of("q"));
+        assertThat(refused.decode(name, 0, 1)).isEqualTo(refused.of("q")).isNotSameAs(refused.decode(name, 0, 1));
+    }
 }
