@@ -132,7 +132,8 @@ class ConnectionMemoryTest {
         TestConsumer replies = new TestConsumer(client);
         var address = client.loop.call(() -> client.client.consumers().openReplyAddress(replies));
 
-        IntStream.range(0, 64).forEach(_ -> client.publishes(TestBroker.message("", address.name(), "x".repeat(32 << 10))));
+        IntStream.range(0, 64)
+                .forEach(_ -> client.publishes(TestBroker.message("", address.name(), "x".repeat(32 << 10))));
 
         assertThat(replies.deliveries).hasSizeBetween(20, 26);
         client.does(address::close);

@@ -107,7 +107,8 @@ public final class HttpServer implements AutoCloseable {
         // within the seven eighths that one user can take.
         long largest = options.maxRequestBytes();
         this.bodyMemory = new ResourceLedger(Resource.HTTP_CONNECTIONS,
-                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 3, MAX_BUFFERED_BODIES * largest));
+                Math.clamp(Runtime.getRuntime().maxMemory() / 32, largest + largest / 3,
+                        MAX_BUFFERED_BODIES * largest));
         this.starter = Thread.ofPlatform().daemon().name("sluicemq-http-start").unstarted(() -> start(routes));
     }
 
@@ -497,8 +498,6 @@ public final class HttpServer implements AutoCloseable {
             return result.withHeader("Connection", "close");
         }
     }
-
-    
 
     private ApiResponse respond(Request request, HttpApi.Body body) {
         Map<String, String> headers = new HashMap<>();

@@ -28,7 +28,7 @@ public final class PeerManagement implements ManagementService, AutoCloseable {
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     private final AuditLogger refusals = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
     private final PeerRequest.Permits permits =
-            new PeerRequest.Permits(new Semaphore(MAX_RUNNING_REQUESTS, true), 
+            new PeerRequest.Permits(new Semaphore(MAX_RUNNING_REQUESTS, true),
                     new ResourceLedger(Resource.HTTP_CONNECTIONS, MAX_OPERATIONS));
     private final BrokerAdmin admin;
     private final ArtemisRequests artemis;

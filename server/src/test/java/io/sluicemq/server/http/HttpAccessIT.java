@@ -367,7 +367,8 @@ class HttpAccessIT {
                 socket.getOutputStream().write(("PUT /api/queues/%2F/x HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                         + "Authorization: Basic YW5uOnNlY3JldA==\r\nContent-Type: application/json\r\n"
                         + "Expect: 100-continue\r\nContent-Length: 65536\r\n\r\n").getBytes(StandardCharsets.US_ASCII));
-                var response = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
+                var response =
+                        new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
                 assertThat(response.readLine()).startsWith(i < 7 ? "HTTP/1.1 100" : "HTTP/1.1 503");
             }
 

@@ -237,7 +237,8 @@ class PublisherConfirmTrackerTest {
 
     @Test
     void shouldNotGrowWhileOtherPublishesOvertakeABlockedOne() {
-        PublisherConfirmTracker confirms = new PublisherConfirmTracker((_, multiple, _) -> assertThat(multiple).isFalse());
+        PublisherConfirmTracker confirms =
+                new PublisherConfirmTracker((_, multiple, _) -> assertThat(multiple).isFalse());
         confirms.nextSequence();
 
         for (int i = 0; i < 10_000; i++) {

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
@@ -102,6 +103,8 @@ final class Amqp10Session implements ProtocolChannel {
     private int unreleasedLinks;
     private boolean releasing;
     private boolean releaseReported;
+    /** The charge of a session that the broker has ended, which stays on the heap until the peer ends it too. */
+    private long retainedBytes;
     private @Nullable ErrorCondition endError;
 
     Amqp10Session(Amqp10Connection connection, int channel, int remoteChannel, Begin begin) {
@@ -536,6 +539,8 @@ final class Amqp10Session implements ProtocolChannel {
                 "Session {} ended with error {}: {}", channel, fault.condition(), fault.getMessage());
         endError = fault.error();
         phase = Phase.END_SENT;
+        retainedBytes = ConnectionMemory.CHANNEL_BYTES + String.valueOf(fault.getMessage()).length();
+        connection.session().connectionMemory().adjust(retainedBytes);
         connection.write(channel, new End().setError(fault.error()));
         allLinks().forEach(Amqp10Link::stop);
         release(true);
@@ -615,6 +620,8 @@ final class Amqp10Session implements ProtocolChannel {
 
     private void freeIfReleased() {
         if (phase == Phase.ENDED && releaseReported) {
+            connection.session().connectionMemory().adjust(-retainedBytes);
+            retainedBytes = 0;
             connection.removeSession(this);
         }
     }

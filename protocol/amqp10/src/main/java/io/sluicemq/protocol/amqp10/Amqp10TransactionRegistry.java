@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp10;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
@@ -39,6 +40,8 @@ final class Amqp10TransactionRegistry {
     /** Estimated memory per uncommitted outcome. */
     private static final int RETIRED_BYTES = 160;
 
+    private static final int TRANSACTION_BYTES = 1024;
+
     /** The rollback cause for a transaction that acknowledges deliveries of a disconnected slow consumer. */
     static final Amqp10Error SLOW_CONSUMER = new Amqp10Error(
             AmqpError.RESOURCE_LIMIT_EXCEEDED,
@@ -67,15 +70,20 @@ final class Amqp10TransactionRegistry {
         return !open.isEmpty();
     }
 
-    /** Starts a transaction; returns null if the limit is reached. */
-    @Nullable
-    Transaction declare(TransactionCoordinatorLink coordinator) {
+    /** Opens a transaction, or fails the callback at a limit. */
+    void declare(TransactionCoordinatorLink coordinator, TerminusCallback<Transaction> callback) {
         if (open.size() + committing >= MAX_TRANSACTIONS) {
-            return null;
+            callback.onFailure(new Amqp10Error(AmqpError.RESOURCE_LIMIT_EXCEEDED,
+                    "limit of " + MAX_TRANSACTIONS + " open transactions per connection reached"));
+            return;
+        }
+        if (connection.session().connectionMemory().reserve(TRANSACTION_BYTES) instanceof BrokerError refusal) {
+            callback.onBrokerError(refusal);
+            return;
         }
         Transaction transaction = new Transaction(nextId++, coordinator);
         open.put(transaction.number, transaction);
-        return transaction;
+        callback.onSuccess(transaction);
     }
 
     /** Returns null if the ID is unknown or the transaction is being discharged. */
@@ -150,6 +158,7 @@ final class Amqp10TransactionRegistry {
         /** The number of messages awaiting address lookup. A commit waits for them. */
         private int pendingLookups;
         private long retirements;
+        private int chargedBytes = TRANSACTION_BYTES;
         /** The callback of a commit that is waiting for lookups. */
         private @Nullable TerminusCallback<@Nullable Void> discharge;
         /** Non-null if the transaction is rollback-only. */
@@ -264,7 +273,7 @@ final class Amqp10TransactionRegistry {
                     each.sent.clearOutcomePending();
                 }
             }
-            clearRetired();
+            release();
         }
 
         private List<Retired> inOrder() {
@@ -277,10 +286,12 @@ final class Amqp10TransactionRegistry {
                     .toList();
         }
 
-        private void clearRetired() {
+        private void release() {
             long count = retired.values().stream().mapToLong(List::size).sum();
             connection.addMemoryBytes(-RETIRED_BYTES * count);
             retired.clear();
+            connection.session().connectionMemory().adjust(-chargedBytes);
+            chargedBytes = 0;
         }
 
         /** @param callback fails if the transaction was rolled back */
@@ -321,7 +332,7 @@ final class Amqp10TransactionRegistry {
                         each.sent.link().outcomes().onOutcomeFinal(each.sent, each.state);
                     }
                 }
-                clearRetired();
+                release();
                 callback.onSuccess(null);
             }, error -> {
                 committing--;

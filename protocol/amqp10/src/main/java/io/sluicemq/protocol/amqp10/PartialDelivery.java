@@ -4,6 +4,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import org.apache.qpid.protonj2.types.Binary;
+import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
@@ -90,5 +92,15 @@ final class PartialDelivery {
         System.arraycopy(from, offset, bytes, length, count);
         length += count;
         return bytes.length - before;
+    }
+
+    /** Keeps only the transaction ID, because a state can be as large as a frame. An invalid ID stays invalid. */
+    void retainState(DeliveryState sent) {
+        state = null;
+        if (sent instanceof TransactionalState transactional) {
+            Binary transaction = transactional.getTxnId();
+            boolean valid = transaction != null && transaction.getLength() == Long.BYTES;
+            state = new TransactionalState().setTxnId(new Binary(valid ? transaction.asByteArray() : new byte[0]));
+        }
     }
 }

@@ -10,6 +10,7 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -68,6 +69,9 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** Credit stops when this many windows of deliveries are unsettled. */
     private static final int MAX_UNSETTLED_WINDOWS = 16;
+
+    /** The size of a delivery that has its outcome and waits for the peer to settle it. No message accounts for it. */
+    private static final int UNSETTLED_BYTES = 192;
 
     private final boolean settlesSecond;
     private final ProducerLinkCredit credit;
@@ -274,7 +278,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             return;
         }
         if (transfer.getState() != null) {
-            partial.state = transfer.getState();
+            partial.retainState(transfer.getState());
         }
         requireNonNull(partialPayload).add(bytes, at, length);
         if (!transfer.getMore()) {
@@ -681,7 +685,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (settles || endCause() != null) {
             removeUnsettled(received);
         } else {
-            received.markOutcomeSent();
+            awaitSettlement(received);
         }
         if (state instanceof Accepted) {
             session().dispositions().acceptIncoming(received.id(), settles);
@@ -690,8 +694,21 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         }
     }
 
+    private void awaitSettlement(IncomingDelivery received) {
+        received.markOutcomeSent();
+        ConnectionMemory memory = connection().session().connectionMemory();
+        if (memory.reserve(UNSETTLED_BYTES) instanceof BrokerError refusal) {
+            memory.adjust(UNSETTLED_BYTES);
+            // A separate task, so that the peer receives the outcome first.
+            connection().loop().execute(() -> detach(Amqp10Error.of(refusal).toCondition()));
+        }
+    }
+
     void removeUnsettled(IncomingDelivery received) {
         boolean tooMany = tooManyUnsettled();
+        if (received.isOutcomeSent() && !received.isSettled()) {
+            connection().session().connectionMemory().adjust(-UNSETTLED_BYTES);
+        }
         unsettledCount -= received.isSettled() ? 0 : 1;
         received.markSettled();
         session().received().remove(received.id());

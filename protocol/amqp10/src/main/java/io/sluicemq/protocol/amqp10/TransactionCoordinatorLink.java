@@ -90,15 +90,9 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
             detach(Amqp10Exception.link(AmqpError.ILLEGAL_STATE, "transaction declare must not be pre-settled"));
             return;
         }
-        Transaction transaction = connection().transactions().declare(this);
-        if (transaction == null) {
-            reject(
-                    delivery, AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                    "limit of " + Amqp10TransactionRegistry.MAX_TRANSACTIONS
-                            + " open transactions per connection reached");
-        } else {
-            settle(delivery, new Declared().setTxnId(transaction.id()));
-        }
+        connection().transactions().declare(this, TerminusCallback.of(
+                transaction -> settle(delivery, new Declared().setTxnId(transaction.id())),
+                error -> reject(delivery, error.condition(), error.description())));
     }
 
     private void discharge(PartialDelivery delivery, Discharge discharge) {

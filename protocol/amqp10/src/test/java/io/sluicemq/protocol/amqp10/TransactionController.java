@@ -54,7 +54,7 @@ final class TransactionController {
         return ask(new Discharge().setTxnId(transaction).setFail(fail));
     }
 
-    private DeliveryState ask(Object request) {
+    DeliveryState ask(Object request) {
         peer.send(frame(request));
         return peer.expect(Disposition.class).getState();
     }

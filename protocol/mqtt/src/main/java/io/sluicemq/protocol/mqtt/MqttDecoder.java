@@ -14,6 +14,7 @@ import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.ArrayList;
@@ -30,6 +31,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
     private static final int MAX_CONNECT_BYTES = 32 << 10;
     /** The limit on every later packet, without the payload of a PUBLISH. */
     private static final int MAX_HEADER_BYTES = 128 << 10;
+    private static final int STRING_BYTES = 48;
 
     private static final long OF_ACK = PacketProperties.setOf(PacketProperties.REASON_STRING);
     private static final long OF_DISCONNECT = OF_ACK | PacketProperties.setOf(PacketProperties.SESSION_EXPIRY);
@@ -152,12 +154,19 @@ final class MqttDecoder implements BodyAssembler.Listener {
         require(PublishDestination.fits(topic), ReasonCode.INVALID_TOPIC, "the topic has more than 255 bytes");
         if (aliases == null) {
             aliases = new String[MAX_ALIASES];
-            connection.session().connectionMemory().adjust(MAX_ALIASES * 2L * PublishDestination.MAX_KEY_BYTES);
         }
         if (!topic.isEmpty()) {
+            long growth = aliasBytes(topic) - aliasBytes(aliases[(int) alias - 1]);
+            if (connection.session().connectionMemory().reserve(growth) instanceof BrokerError refusal) {
+                throw new MqttException(ReasonCode.of(refusal), ClientError.of(refusal).description());
+            }
             aliases[(int) alias - 1] = topic;
         }
         return Objects.requireNonNullElse(aliases[(int) alias - 1], "");
+    }
+
+    private static long aliasBytes(@Nullable String topic) {
+        return topic == null ? 0 : STRING_BYTES + 2L * topic.length();
     }
 
     /** Reusing the string lets the route cache reuse its hash code. */

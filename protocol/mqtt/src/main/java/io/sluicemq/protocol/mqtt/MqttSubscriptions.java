@@ -9,6 +9,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.LogEvent;
@@ -50,6 +51,8 @@ final class MqttSubscriptions {
     /** Up to this number, matching costs less than measuring it. */
     private static final int MAX_UNMEASURED_FILTERS = 8;
     private static final int SUBSCRIPTION_BYTES = 128;
+    /** A packet with at most this number of filters is never refused, so that a client at its limit can unsubscribe. */
+    private static final int MAX_UNCHARGED_FILTERS = 16;
     private static final byte[] NO_IDS = {};
     private static final Comparator<Subscription> BY_IDENTIFIER = Comparator.comparingLong(Subscription::options);
 
@@ -151,6 +154,14 @@ final class MqttSubscriptions {
 
     /** Handles SUBSCRIBE and UNSUBSCRIBE. */
     void change(Packet.Filters packet) {
+        // The filters are applied one at a time, and each may wait for the disk.
+        ConnectionMemory memory = connection.session().connectionMemory();
+        long filters = packet.filters().size();
+        long packetBytes = filters > MAX_UNCHARGED_FILTERS ? packet.bytes() + filters * SUBSCRIPTION_BYTES : 0;
+        if (memory.reserve(packetBytes) instanceof BrokerError refusal) {
+            connection.fail(ReasonCode.of(refusal), ClientError.of(refusal).description());
+            return;
+        }
         boolean subscribe = packet.type() == Packet.SUBSCRIBE;
         ByteBuf content = Unpooled.buffer().writeShort(packet.packetId()).writeZero(connection.isVersion5() ? 1 : 0);
         List<Consumer<Runnable>> steps = new ArrayList<>();
@@ -178,6 +189,7 @@ final class MqttSubscriptions {
         }
         runAll(steps.iterator(), () -> {
             DataTypeCodec.writePacket(connection.out(), subscribe ? Packet.SUBACK : Packet.UNSUBACK, content);
+            memory.adjust(-packetBytes);
             changing = false;
             resume();
         });
@@ -192,6 +204,14 @@ final class MqttSubscriptions {
             respond.accept(ReasonCode.QUOTA_EXCEEDED);
             return;
         }
+        // This only checks the share: the later steps charge what they keep, as they do for a restored session.
+        ConnectionMemory memory = connection.session().connectionMemory();
+        long bytes = bytesOf(requested.key()) + RetainedSender.SEARCH_BYTES;
+        if (memory.reserve(bytes) instanceof BrokerError refusal) {
+            respond.accept(ReasonCode.of(refusal));
+            return;
+        }
+        memory.adjust(-bytes);
         // A group cannot deliver exactly once, because another member receives what one has not acknowledged.
         Subscription granted = shared && (requested.options() & QOS) == 2
                 ? new Subscription(requested.group(), requested.key(), requested.options() - 1)

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class RetainedSender {
     private static final String PREFIX = "t";
-    private static final int SEARCH_BYTES = 768;
+    static final int SEARCH_BYTES = 768;
 
     private static final class Search {
         final String key;

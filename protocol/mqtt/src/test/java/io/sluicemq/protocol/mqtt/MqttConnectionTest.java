@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.protocol.common.InMemoryBroker;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -151,5 +152,20 @@ class MqttConnectionTest extends MqttFixture {
         client.call(packet(0xA2, 1, (byte) 0, "$SYS/#"));
         broker.advance(Duration.ofSeconds(11));
         assertThat(client.receive()).isEmpty();
+    }
+
+    @Test
+    void shouldRefuseSubscriptionsAndAliasesAtTheLimitOfConnectionMemory() {
+        MqttWireClient client = connect("full");
+        MqttWireClient other = connect("other");
+        client.subscribe("old");
+        broker.engine().connectionMemory().capacity(1);
+
+        assertThat(client.call(MqttWireClient.subscribePacket("new"))).containsExactly("SUBACK 97");
+        assertThat(client.call(MqttWireClient.packet(0xA2, 1, (byte) 0, "old"))).containsExactly("UNSUBACK 00");
+        assertThat(client.call(MqttWireClient.packet(0x30, "aliased", (byte) 3, (byte) 0x23, 1)))
+                .containsExactly("DISCONNECT 97");
+        byte[] manyFilters = "\0\1t\0".repeat(100).getBytes(StandardCharsets.UTF_8);
+        assertThat(other.call(MqttWireClient.packet(0x82, 1, (byte) 0, manyFilters))).containsExactly("DISCONNECT 97");
     }
 }

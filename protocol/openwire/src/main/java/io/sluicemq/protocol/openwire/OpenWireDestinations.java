@@ -30,6 +30,7 @@ final class OpenWireDestinations {
     private final AddressOperations addresses;
     private final JmsDestinations resolver;
     private final Set<String> owned = new HashSet<>();
+    private int prunedSize;
 
     OpenWireDestinations(OpenWireConnection connection) {
         this.connection = connection;
@@ -139,8 +140,17 @@ final class OpenWireDestinations {
             steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
         } else if (!owned.contains(toBroker(destination).name())) {
             resolver.createTemporary(new JmsDestination(signed(destination.name()), destination.topic(), true),
-                    steps.then(owned::add));
+                    steps.then(this::addOwned));
         }
+    }
+
+    /** Also forgets the destinations that were deleted in another way, so that topology memory bounds the set. */
+    private void addOwned(String name) {
+        if (owned.size() > 2 * prunedSize) {
+            owned.removeIf(each -> !addresses.queueExists(each) && !resolver.exchangeExists(each));
+            prunedSize = owned.size();
+        }
+        owned.add(name);
     }
 
     void delete(JmsDestination destination, CommandSteps steps) {

@@ -76,6 +76,10 @@ final class StompConsumer extends CreditedConsumer {
         void forget() {
             byId.remove(id);
             connection.session().connectionMemory().adjust(-ENTRY_BYTES - id.length());
+            if (memoryShort) {
+                memoryShort = false;
+                scheduleUpdate();
+            }
         }
 
         /** Reverses {@link #take}. */
@@ -116,6 +120,8 @@ final class StompConsumer extends CreditedConsumer {
     private long lastSequence;
     private long outstandingBytes;
     private boolean updateDue;
+    /** Whether the latest entry exceeded the share of connection memory. The next one waits for a settlement. */
+    private boolean memoryShort;
     private boolean closed;
 
     StompConsumer(StompConnection connection, Options options, StompDestination destination,
@@ -204,6 +210,11 @@ final class StompConsumer extends CreditedConsumer {
         return Unpooled.wrappedBuffer(body.bytes(), body.from(), body.length()).bytesBefore((byte) 0) >= 0;
     }
 
+    @Override
+    protected boolean fits(Delivery delivery, long creditBytes) {
+        return !memoryShort;
+    }
+
     private StringBuilder head(Delivery delivery, String id, StompHeader header, int length) {
         StompVersion version = connection.version();
         StringBuilder head = new StringBuilder(256).append("MESSAGE\n");
@@ -240,7 +251,10 @@ final class StompConsumer extends CreditedConsumer {
         Unacknowledged entry = new Unacknowledged(id, delivery, length);
         add(entry);
         byId.put(id, entry);
-        connection.session().connectionMemory().adjust(ENTRY_BYTES + id.length());
+        if (connection.session().connectionMemory().reserve(ENTRY_BYTES + id.length()) != null) {
+            connection.session().connectionMemory().adjust(ENTRY_BYTES + id.length());
+            memoryShort = true;
+        }
         return () -> {
             if (options.mode() == AckMode.AUTO && !entry.take().isEmpty()) {
                 entry.forget();

@@ -165,4 +165,20 @@ class StompConnectionTest {
 
         assertThat(client.connection.isClosed()).isTrue();
     }
+
+    @Test
+    void shouldDeliverOneMessageAtATimeAtTheLimitOfConnectionMemory() {
+        StompWireClient producer = connect();
+        StompWireClient consumer = connect();
+        consumer.send(SUBSCRIBE + "|ack:client");
+        broker.engine().connectionMemory().capacity(1);
+
+        producer.send(SEND + "||1", SEND + "||2", SEND + "||3");
+
+        var received = consumer.receive();
+        for (String body : new String[] {"1", "2", "3"}) {
+            assertThat(received).map(Frame::body).containsExactly(body);
+            received = consumer.call("ACK|id:" + received.getFirst().headers().get("ack"));
+        }
+    }
 }
