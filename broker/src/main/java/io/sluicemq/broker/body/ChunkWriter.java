@@ -31,6 +31,7 @@ final class ChunkWriter implements BodyWriter {
     final InputBudget.@Nullable Account input;
     final @Nullable ConnectionDiskState disk;
     private final int maxChunkBytes;
+    private final Runnable resumeLater;
     private @Nullable ChunkSequence sequence;
     /** The bytes between position and limit are not yet in the journal. */
     private ByteBuffer buffer = none;
@@ -40,6 +41,8 @@ final class ChunkWriter implements BodyWriter {
     final Listener listener;
     /** Whether the writer fails instead of waiting while the journal is full. */
     boolean temporary;
+    /** Whether the last write ended because the writer {@link #isLimited}. */
+    boolean stoppedAtLimit;
 
     private byte[] prefix = {};
     private int length;
@@ -57,6 +60,7 @@ final class ChunkWriter implements BodyWriter {
         this.maxChunkBytes = journal.maxChunkBytes();
         this.store = store;
         this.listener = listener;
+        this.resumeLater = () -> store.loop.execute(() -> store.resumeUnlessLimited(this));
     }
 
     /** Returns the reason why the body cannot grow to this length, or null. */
@@ -84,6 +88,10 @@ final class ChunkWriter implements BodyWriter {
         }
         length = (int) bytes;
         store.onPartialBytes(this, piece.remaining());
+        if (disk != null && disk.checkUnfinished(length) instanceof BrokerError error) {
+            fail(error);
+            return false;
+        }
         return append(piece.duplicate());
     }
 
@@ -163,6 +171,9 @@ final class ChunkWriter implements BodyWriter {
 
     private void end() {
         ended = true;
+        if (disk != null) {
+            disk.cancelWait(resumeLater);
+        }
         store.onEnded(this);
     }
 
@@ -177,9 +188,9 @@ final class ChunkWriter implements BodyWriter {
         return !waiting;
     }
 
-    /** Whether its connection has reached its share of the disk. */
+    /** Whether its connection has reached its share of the disk, or of its virtual host's allowance. */
     boolean isLimited() {
-        return disk != null && disk.isLimited();
+        return disk != null && (disk.isLimited() || disk.awaitsBlockedPublishes(resumeLater));
     }
 
     String virtualHost() {
@@ -196,7 +207,8 @@ final class ChunkWriter implements BodyWriter {
         int chunks = 0;
         int bytes = 0;
         boolean isNew = sequence == null;
-        while ((long) buffer.remaining() + piece.remaining() >= minBytes && !isLimited()) {
+        stoppedAtLimit = isLimited();
+        while ((long) buffer.remaining() + piece.remaining() >= minBytes && !stoppedAtLimit) {
             int first = Math.min(buffer.remaining(), maxChunkBytes);
             int second = Math.min(piece.remaining(), maxChunkBytes - first);
             ChunkSequence appended = journal.appendChunk(

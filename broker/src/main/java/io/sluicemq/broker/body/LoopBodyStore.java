@@ -195,9 +195,16 @@ public final class LoopBodyStore implements BodyStore {
                     && journal.state().kind() == JournalState.Kind.OPEN) {
                 writer.fail(new BrokerError.Unavailable(
                         "cannot store the message body: " + ResourceAlarmMonitor.DISK_SHARE_REASON));
-            } else if (!writer.isLimited() && limited.remove(writer)) {
-                await(writer);
+            } else {
+                resumeUnlessLimited(writer);
             }
+        }
+    }
+
+    void resumeUnlessLimited(ChunkWriter writer) {
+        if (limited.contains(writer) && !writer.isLimited()) {
+            limited.remove(writer);
+            await(writer);
         }
     }
 
@@ -231,10 +238,13 @@ public final class LoopBodyStore implements BodyStore {
         for (ChunkWriter writer : List.copyOf(waiting)) {
             boolean hasTurn = served.add(writer.virtualHost())
                     || (resumed < WRITERS_PER_ROUND && !journal.isBacklogged());
-            if (writer.isLimited() && waiting.contains(writer)) {
+            if (waiting.contains(writer) && writer.isLimited()) {
                 await(writer);
             } else if (hasTurn && waiting.contains(writer)) {
                 if (!writer.writeBuffered()) {
+                    if (writer.stoppedAtLimit) { // another loop has used the allowance, so no capacity event follows
+                        scheduleResume();
+                    }
                     return;
                 }
                 waiting.remove(writer);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.disk;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
@@ -11,8 +12,8 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Shares half of the journal's reserve among new durable definitions and sessions while it cannot be renewed. The other
- * half is left for the records that free space. Thread-safe.
+ * Shares half of the journal's reserve among the requests that clients can repeat without end, while it cannot be
+ * renewed. The other half is left for the records that free space. Thread-safe.
  */
 public final class JournalReserve {
 
@@ -35,10 +36,23 @@ public final class JournalReserve {
         }
     }
 
-    /** Charges a record to a user, together with the record that may delete it. Returns false at the user's limit. */
-    public boolean tryAcquire(Holder user, IntSupplier recordBytes) {
-        return !(ledger.get() instanceof ResourceLedger current)
-                || current.share(user).tryAcquire(2L * (recordBytes.getAsInt() + RECORD_OVERHEAD_BYTES));
+    /** Charges a record to a user, together with the record that may delete it. Returns the refusal, or null. */
+    public @Nullable BrokerError tryAcquire(Holder user, IntSupplier recordBytes) {
+        return ledger.get() instanceof ResourceLedger current
+                && !current.share(user).tryAcquire(charge(recordBytes.getAsInt()))
+                        ? new BrokerError.Overloaded(Resource.JOURNAL_RESERVE, user)
+                        : null;
+    }
+
+    /** Charges a record that has been written, regardless of the limit. */
+    public void acquire(Holder user, long recordBytes) {
+        if (ledger.get() instanceof ResourceLedger current) {
+            current.share(user).acquire(charge(recordBytes));
+        }
+    }
+
+    private static long charge(long recordBytes) {
+        return 2 * (recordBytes + RECORD_OVERHEAD_BYTES);
     }
 
     public ResourceUsage usage() {

@@ -206,6 +206,7 @@ final class PublishSpool {
 
     private void addExcess(long deltaBytes) {
         excessBytes += deltaBytes;
+        session.disk.addExcessBlockedBytes(deltaBytes);
         context.memory.budget().excessBlockedBytes().add(deltaBytes);
     }
 

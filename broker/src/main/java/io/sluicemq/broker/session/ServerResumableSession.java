@@ -210,7 +210,10 @@ final class ServerResumableSession implements ResumableSession {
 
     private @Nullable BrokerError checkCapacity(String name) {
         if (state.hasCapacityFor(name)) {
-            return null;
+            return state.durable
+                    ? context.reserve.tryAcquire(state.memory.parent().holder(),
+                            () -> new SessionRecord.Value(state.id, name, 0, 0, 0).encode().length)
+                    : null;
         }
         return context.metrics.overloaded(state.memory, "session state of " + session.description());
     }
@@ -225,7 +228,10 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public @Nullable BrokerError put(String name, long value, @Nullable Delivery accepted) {
-        if (checkCapacity(PROTOCOL + name) instanceof BrokerError refusal) {
+        Long stored = state.values().get(PROTOCOL + name).getOrNull();
+        if (accepted == null && stored != null && stored == value) {
+            return null; // otherwise every reconnect would use the journal's reserve
+        } else if (stored == null && checkCapacity(PROTOCOL + name) instanceof BrokerError refusal) {
             return refusal;
         } else if (accepted != null && accepted.origin() instanceof QueueEntry entry && entry.isJournaled()) {
             state.put(context, PROTOCOL + name, value, entry.queueId(), entry.position());

@@ -28,10 +28,14 @@ final class SessionBudget implements ConnectionMemory {
     private static final int CACHE_DIVISOR = 4;
     /** The misses after a refusal that do not take the ledger's lock. */
     private static final int CACHE_BACKOFF_MISSES = 1024;
+    /** The part of the free memory that a user at its limit may use from one source address. */
+    private static final int SOURCE_ALLOWANCE_DIVISOR = 8;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
-    private final Share memory;
+    private final Holder holder;
+    /** The share of the connection, or of its source address if it was opened at the limit of its user. */
+    private Share memory;
     private long usedBytes;
     private long cacheBytes;
     private int cacheBackoff;
@@ -44,10 +48,11 @@ final class SessionBudget implements ConnectionMemory {
         this.registry = registry;
         this.spec = spec;
         this.memory = hostMemory.user(spec.user().id()).connection(spec.name());
+        this.holder = memory.holder();
     }
 
     Holder holder() {
-        return memory.holder();
+        return holder;
     }
 
     static long bytesOf(ConsumerSpec consumer) {
@@ -58,6 +63,7 @@ final class SessionBudget implements ConnectionMemory {
     /**
      * Charges the connection itself; returns the error, or null. An operator's action is never refused. New connections
      * stop at the user's limit, which leaves the capacity up to its ceiling for the consumers of those that exist.
+     * Each source address then has a small allowance, so that the user can still log in to consume or delete.
      */
     @Nullable
     BrokerError open() {
@@ -65,7 +71,21 @@ final class SessionBudget implements ConnectionMemory {
             return null;
         }
         Share user = memory.parent();
-        return user.fits(CONNECTION_BYTES) ? reserve(CONNECTION_BYTES) : refuse(user);
+        if (!user.fits(CONNECTION_BYTES)) {
+            String source = spec.name().replaceFirst(":\\d+ -> .*", "");
+            memory = user.ledger().share(new Holder(user.holder(), Holder.Kind.SOURCE_ADDRESS, source));
+            if (!fitsSourceAllowance(2 * CONNECTION_BYTES)) { // a connection is of no use without channels
+                return refuse(user);
+            }
+        }
+        return reserve(CONNECTION_BYTES);
+    }
+
+    /** All source addresses together exceed the limit of their user by less than what remains free. */
+    private boolean fitsSourceAllowance(long bytes) {
+        long free = memory.ledger().capacity() - memory.ledger().used();
+        return memory.holder().kind() == Holder.Kind.SOURCE_ADDRESS
+                && memory.used() + bytes <= free / SOURCE_ALLOWANCE_DIVISOR && bytes - memory.parent().headroom() < free;
     }
 
     /** Charges the client's properties, which the size of a handshake frame bounds. */
@@ -77,6 +97,10 @@ final class SessionBudget implements ConnectionMemory {
     public @Nullable BrokerError reserve(long bytes) {
         if (closed || memory.tryAcquire(bytes)) {
             usedBytes += bytes;
+            return null;
+        }
+        if (fitsSourceAllowance(bytes)) {
+            adjust(bytes);
             return null;
         }
         return refuse(memory);

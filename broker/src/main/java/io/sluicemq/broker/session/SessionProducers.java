@@ -99,7 +99,7 @@ public final class SessionProducers
                 host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
         admission.limitRatesWith(new SessionRateLimits(context, host, host.addressRates(), host.publishRate(), spec));
-        this.disk = new ConnectionDiskState(context.disk, session.holder(),
+        this.disk = new ConnectionDiskState(context.disk, host.diskAllowance, session.holder(),
                 () -> blockedJournalBytes() + transactions().journalBytes());
         this.alarm = new SessionAlarmState(context, spec, session, this);
         this.publisher = new PublishHandler(this, context, registry.spoolReader);

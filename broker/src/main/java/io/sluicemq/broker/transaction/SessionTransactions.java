@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.disk.ConnectionDiskState;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SlicedTask;
@@ -96,12 +97,9 @@ public final class SessionTransactions {
                         && here.memory.budget().transactionBytes().sum() > significantBytes);
         for (TransactionBuffer buffer : List.copyOf(buffers)) {
             if ((here.alarms.hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
-                buffer.abort("bytes in a transaction during a disk alarm", "storage", buffer.journalBytes());
+                buffer.abort(Resource.DISK);
             } else if (holdsMemory) {
-                buffer.abort(
-                        "bytes in transactions during a memory alarm",
-                        "limits.message-memory",
-                        here.memory.holders().transactionShareBytes(holder));
+                buffer.abort(Resource.MESSAGE_MEMORY);
             }
         }
     }

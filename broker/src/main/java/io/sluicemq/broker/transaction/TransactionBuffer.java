@@ -58,6 +58,8 @@ final class TransactionBuffer {
     private long largeMemoryBytes;
     /** This transaction's part of {@link Resource#TRANSACTION_MEMORY}. */
     private long sharedBytes;
+    /** The size of its paged-out messages and chunked bodies. */
+    private long pagedBytes;
     private int nextToPage;
     /** The size of the messages from {@link #nextToPage} onwards. */
     private long pageableBytes;
@@ -83,6 +85,11 @@ final class TransactionBuffer {
         pageableBytes += publish.residentBytes();
         grow(publish.residentMessage(), publish.residentBytes());
         pageOutExcess();
+        if (failure == null && !session.isAdmin() && isLarge(sizeBytes)
+                && session.transactions().disk.checkUnfinished(sizeBytes) instanceof BrokerError error) {
+            here.metrics.limitExceeded("transaction of " + session + " over the limit of its virtual host");
+            fail(error);
+        }
     }
 
     private void addToBatches(PendingPublish publish) {
@@ -130,6 +137,7 @@ final class TransactionBuffer {
             message.retainBody();
             bodies = bodies.isEmpty() ? new ArrayList<>() : bodies;
             bodies.add(body);
+            addPagedBytes(Math.max(0, message.sizeBytes() - messageBytes));
         }
         if (sizeBytes == 0) {
             session.transactions().add(this);
@@ -150,6 +158,13 @@ final class TransactionBuffer {
                     : Math.max(0, publish.sizeBytes() - publish.memoryBytes());
         }
         return bytes;
+    }
+
+    private void addPagedBytes(long deltaBytes) {
+        if (deltaBytes != 0) {
+            pagedBytes += deltaBytes;
+            session.transactions().disk.addUnfinishedBytes(deltaBytes);
+        }
     }
 
     void pageOutExcess() {
@@ -219,7 +234,7 @@ final class TransactionBuffer {
             nextToPage++;
             pageableBytes -= publish.residentBytes();
             if (fits) {
-                session.transactions().disk.onUsageChanged();
+                addPagedBytes(Math.min(bytes, publish.sizeBytes()));
                 here.counters.increment(Counter.PAGED_OUT);
                 here.counters.add(Counter.PAGED_OUT_BYTES, bytes);
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size()
@@ -250,7 +265,7 @@ final class TransactionBuffer {
         if (here.alarms.hasDiskShareAlarm() && session.transactions().disk.isLimited()
                 && pageableBytes > MAX_RESIDENT_BYTES) {
             // The commit would write the rest beyond the connection's share.
-            fail("bytes in a transaction during a disk alarm", "storage", journalBytes());
+            failOverloaded(Resource.DISK);
             return;
         }
         // As outside a transaction, one message may exceed the memory budget.
@@ -270,11 +285,27 @@ final class TransactionBuffer {
         abortCommit = failCommit;
     }
 
-    /** Fails the transaction, unless it has ended or its commit waits for something other than an alarm. */
+    /** Returns false if the transaction has ended, or its commit waits for something other than an alarm. */
+    private boolean canAbort() {
+        return !sealed || (abortCommit != null && here.alarms.hasDiskAlarm());
+    }
+
     void abort(String resource, String setting, long limit) {
-        if (!sealed || (abortCommit != null && here.alarms.hasDiskAlarm())) {
+        if (canAbort()) {
             fail(resource, setting, limit);
         }
+    }
+
+    /** Fails the transaction because it holds the resource of an alarm. */
+    void abort(Resource exhausted) {
+        if (canAbort()) {
+            failOverloaded(exhausted);
+        }
+    }
+
+    private void failOverloaded(Resource exhausted) {
+        here.metrics.limitExceeded("transaction of " + session + " during an alarm for " + exhausted.description());
+        fail(new BrokerError.Overloaded(exhausted, share().holder()));
     }
 
     private void fail(String resource, String setting, long limit) {
@@ -319,6 +350,7 @@ final class TransactionBuffer {
         publishes = List.of();
         replies.clear();
         releaseBodies();
+        addPagedBytes(-pagedBytes);
         Iterator<PendingPublish> remaining = discarded.iterator();
         new SlicedTask(here).add(max -> {
             int count = 0;
@@ -361,6 +393,7 @@ final class TransactionBuffer {
         retained.clear();
         publishes = List.of();
         batches = Map.of();
+        addPagedBytes(-pagedBytes);
         setSharedBytes(0);
         adjustMemory(-memoryBytes, -largeMemoryBytes);
     }

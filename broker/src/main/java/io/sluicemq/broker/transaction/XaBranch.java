@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
@@ -44,6 +45,8 @@ final class XaBranch {
     private static final int BRANCH_BYTES = 1024;
 
     private static final int ENTRY_BYTES = 96;
+    /** The journal space of a held message. */
+    private static final int ENTRY_RECORD_BYTES = 16;
     private static final int MAX_WAITING_REQUESTS = 16;
     /** How long the broker remembers why it rolled a branch back. Afterwards the branch is unknown. */
     private static final long FAILURE_RETENTION_MILLIS = TimeUnit.MINUTES.toMillis(5);
@@ -227,7 +230,11 @@ final class XaBranch {
         } else {
             busy = true;
             Completion all = Completion.of(home.loop, _ -> onHeld(onePhase, reply));
-            participants.keySet().forEach(each -> prepare(each, onePhase, all));
+            if (registry.chargeReserve(user) instanceof BrokerError error) {
+                abort(Code.XA_RBROLLBACK, XaParticipant.describe(error));
+            } else {
+                participants.keySet().forEach(each -> prepare(each, onePhase, all));
+            }
             all.seal();
         }
     }
@@ -239,6 +246,7 @@ final class XaBranch {
                 onePhase,
                 holdings -> registry.execute(() -> {
                     long bytes = add(holdings);
+                    home.reserve.acquire(registry.memory.holder().user(user), ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
                     messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
                         abort(Code.XA_RBROLLBACK, registry.memoryLimitText(user));

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.transaction;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
@@ -45,6 +46,8 @@ import org.jspecify.annotations.Nullable;
 public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     private static final int VIEWS_PER_ITERATION = 256;
+    /** The records of a branch and of its requests, without the names and the messages. */
+    private static final int BRANCH_RECORD_BYTES = 256;
 
     final String host;
     final LoopContext home;
@@ -94,6 +97,9 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         if (deleted) {
             return new XaResult(Code.XAER_RMERR, "vhost '" + host + "' was deleted");
         }
+        if (chargeReserve(user) instanceof BrokerError error) {
+            return new XaResult(Code.XAER_RMERR, XaParticipant.describe(error));
+        }
         XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, user, home.loop.currentTimeMillis());
         XaResult result = branch.join(participant, false);
         if (result.isOk()) {
@@ -101,6 +107,13 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             branch.setTimeout(timeoutMillis);
         }
         return result;
+    }
+
+    /** Charges a branch's start or prepare. Its outcome is never refused. */
+    @Nullable
+    BrokerError chargeReserve(String user) {
+        return home.reserve.tryAcquire(memory.holder().user(user),
+                () -> BRANCH_RECORD_BYTES + host.length() + user.length());
     }
 
     /** Returns false for a request that was recorded before. This loop appends the ID before the branch's records. */

@@ -149,6 +149,7 @@ final class XaParticipant {
         if (bytes != journalBytes) {
             session.registry.journalBytes.user(session.user).acquire(bytes - journalBytes);
             journalBytes = bytes;
+            session.owner.transactions().disk.onUsageChanged();
         }
     }
 
@@ -167,6 +168,7 @@ final class XaParticipant {
             case BrokerError.AddressFull full -> "address '" + full.address() + "' is full: " + full.reason();
             case BrokerError.LimitReached limit ->
                 "the limit of " + limit.limit() + " " + limit.resource() + " is reached (" + limit.name() + ")";
+            case BrokerError.Overloaded overloaded -> overloaded.reason();
             case BrokerError.Unavailable unavailable -> unavailable.reason();
             case BrokerError.InvalidArgument invalid -> invalid.reason();
             default -> error.toString();

@@ -81,8 +81,9 @@ public final class AddressWriter {
             home.whenDurable(() -> response.done(home.loop, null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
             response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
-        } else if (!before.isEmpty()
-                || host.topology().charge(session, definition(name), bytesOf(name), name, response)) {
+        } else if (host.topology().chargeReserve(session, () -> recordOf(name, types).encode(), response)
+ && (!before.isEmpty()
+                || host.topology().charge(session, definition(name), bytesOf(name), name, response))) {
             publish(name, types);
             home.whenDurable(() -> response.done(home.loop, null));
         }

@@ -112,11 +112,8 @@ public final class TopologyWriter {
     /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
     boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
         Holder user = host.holder().user(session.principal().id());
-        if (session instanceof BrokerQueueOwner || home.reserve.tryAcquire(user, () -> record.get().length)) {
-            return true;
-        }
-        response.failed(home.loop, new BrokerError.Overloaded(Resource.JOURNAL_RESERVE, user));
-        return false;
+        return session instanceof BrokerQueueOwner
+                || !refuse(home.reserve.tryAcquire(user, () -> record.get().length), response);
     }
 
     /** Fails the response if there is a refusal, and returns whether it did. */

@@ -22,6 +22,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.PublishRateLimit;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.disk.TenantDiskAllowance;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -78,6 +79,7 @@ public final class VirtualHost implements RoutingView {
     final PerNameCounter topicConsumers = new PerNameCounter();
     private final LoopContext home;
     private final LoopQueueHost[] queueHosts;
+    public final TenantDiskAllowance diskAllowance = new TenantDiskAllowance(this::account);
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
     private final ConcurrentCounter routeWatchers = new ConcurrentCounter();

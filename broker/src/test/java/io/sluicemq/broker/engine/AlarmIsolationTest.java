@@ -253,7 +253,7 @@ class AlarmIsolationTest {
 
         broker.advanceMillis(10_000);
         assertThat(isBlocked(client)).isFalse();
-        assertThat(client.<Void>asks(transaction::commit).error()).asString().contains("during a memory alarm");
+        assertThat(client.<Void>asks(transaction::commit).error()).asString().contains("Overloaded", "MESSAGE_MEMORY");
         assertThat(broker.engine.context(0).memory.budget().transactionBytes().sum()).isZero();
     }
 
@@ -281,7 +281,7 @@ class AlarmIsolationTest {
         for (int i = 0; i < 15; i++) {
             broker.advanceMillis(1_000);
         }
-        assertThat(commit.error()).asString().contains("during a disk alarm");
+        assertThat(commit.error()).asString().contains("Overloaded", "DISK");
         assertThat(isBlocked(producer)).isFalse();
         assertThat(broker.retainedRecords()).isZero();
         producer.publishesConfirmed(persistent("", "own", "m")).result();

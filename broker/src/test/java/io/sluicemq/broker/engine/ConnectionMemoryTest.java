@@ -5,8 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ManagementService;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -158,5 +162,37 @@ class ConnectionMemoryTest {
         }
         user.settlesAll(taken, outcome);
         return own.stopAndReopen().messageBytes();
+    }
+
+    /** Returns null if the login is refused. */
+    private TestClient logIn(String source, int port) {
+        TestClient next = new TestClient(broker, broker.loops.get(0));
+        SessionSpec spec = new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL),
+                source + ":" + port + " -> 192.0.2.1:5672", "test", "test", next);
+        next.client = next.<BrokerSession>asks(reply -> broker.engine.connect(spec, next.loop, reply)).result;
+        return next.client == null ? null : next;
+    }
+
+    @Test
+    void shouldLetAUserAtItsLimitLogInFromAnotherAddress() {
+        memory.capacity(1 << 20);
+        List<TestClient> all = new ArrayList<>(List.of(client));
+        while (all.size() < 200 && logIn("192.0.2.2", all.size()) instanceof TestClient leaked) {
+            all.add(leaked);
+        }
+        all.forEach(each -> each.does(() -> IntStream.range(0, 50).forEach(_ -> each.client.openChannel())));
+
+        TestClient operator = logIn("192.0.2.3", 1);
+        operator.does(() -> assertThat(operator.client.openChannel()).isNull());
+        operator.consumes(operator.declares("q", Map.of()), 0);
+
+        for (int i = 4; i < 100 && logIn("192.0.2." + i, 1) instanceof TestClient another; i++) {
+            all.add(another);
+        }
+        assertThat(memory.used()).isLessThan(memory.capacity() / 100 * 92);
+        broker.connect(1, UserPrincipal.named("bystander", UserAccess.ALL)).closes();
+        operator.closes();
+        all.forEach(TestClient::closes);
+        assertThat(memory.used()).isZero();
     }
 }

@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -11,6 +12,11 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.api.session.XaId;
+import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.session.XaSession;
+import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -22,7 +28,12 @@ import io.sluicemq.broker.settings.AddressLimits;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -312,7 +323,38 @@ class DiskShareTest {
         assertThat(greedy.lowCalls).isOne();
         assertServed("bystander");
         broker.advanceMillis(10_000);
-        assertThat(greedy.<Void>asks(transaction::commit).error()).asString().contains("during a disk alarm");
+        assertThat(greedy.<Void>asks(transaction::commit).error()).asString().contains("Overloaded", "DISK");
+    }
+
+    @Test
+    void shouldLimitPreparedBranchesAlsoAfterARestart() {
+        start(SETUP);
+        int prepared = prepareUntilRefused(1000);
+        assertThat(prepared).isGreaterThan(MESSAGES_PER_DISK / 10);
+        assertServed("bystander");
+
+        broker = broker.crashAndReopen();
+        greedy = connect("greedy");
+
+        assertThat(prepareUntilRefused(2000)).isLessThan(prepared / 8);
+        assertServed("bystander");
+    }
+
+    /** Returns the number of prepared branches, of five messages each. */
+    private int prepareUntilRefused(int firstId) {
+        XaSession xa = greedy.client.openXa();
+        for (int count = 0; count < MESSAGES_PER_DISK; count++) {
+            XaId xid = XaId.parse("1-aa-" + (firstId + count));
+            ask(done -> xa.start(xid, XaSession.StartMode.NEW, 0, done));
+            greedy.does(() -> IntStream.range(0, 5).forEach(_ -> xa.publish(xid, persistent("", "q", BODY))));
+            ask(done -> xa.end(xid, XaSession.EndMode.SUCCESS, done));
+            RecordingCallback<XaResult> result = greedy.asks(reply -> xa.prepare(xid, reply::onSuccess));
+            broker.advanceMillis(result.done ? 20 : 2_000);
+            if (!result.done || !result.result().isOk()) {
+                return count;
+            }
+        }
+        throw new AssertionError("the producer was never blocked");
     }
 
     @Test
@@ -360,6 +402,52 @@ class DiskShareTest {
 
         assertThat(blocked.error()).asString().contains("virtual-host-limits");
         assertThat(broker.queues().mapToLong(queue -> queue.account().usedBytes()).sum()).isLessThan(1_200_000);
+    }
+
+    private TestBodies.Upload upload(TestClient client, int bytes, int withheldBytes) {
+        var upload = new TestBodies.Upload(persistent("", "q", ""), new byte[bytes], 20_000,
+                message -> client.client.producers().publish(message, null, new TestProducer(client.loop)));
+        upload.withheldBytes = withheldBytes;
+        client.does(() -> upload.start(client));
+        return upload;
+    }
+
+    @Test
+    void shouldLimitTheIncompleteMessagesOfALimitedTenant() {
+        startLimitedTenant();
+        assertThat(upload(greedy, 3_000_000, 0).error).isInstanceOf(BrokerError.LimitReached.class);
+        TestBodies.Upload stalled = upload(greedy, 1_000_000, 20_000);
+
+        assertThat(upload(greedy, 500_000, 20_000).error).isInstanceOf(BrokerError.Overloaded.class);
+        assertThat(upload(connect("bystander"), 90_000, 0).finished).isTrue();
+
+        assertThat(stalled.error).isNull();
+        greedy.does(stalled.writer::abort);
+        assertThat(upload(greedy, 1_000_000, 20_000).error).isNull();
+    }
+
+    @Test
+    void shouldMakeTheUploadsOfALimitedTenantWaitForItsBlockedPublishes() {
+        startLimitedTenant();
+        List<TestBodies.Upload> uploads = IntStream.range(0, 35).mapToObj(_ -> upload(connect("greedy"), 90_000, 0)).toList();
+        assertThat(uploads.getLast().finished).isFalse();
+
+        for (int i = 0; i < uploads.size(); i++) {
+            assertThat(greedy.<Long>asks(reply -> greedy.client.topology().purgeQueue("q", reply)).result()).isOne();
+        }
+    }
+
+    @Test
+    void shouldLimitTheUncommittedMessagesOfALimitedTenant() {
+        startLimitedTenant();
+        Transaction transaction = greedy.loop.call(greedy.client::beginTransaction);
+        for (int i = 0; i < 1_400; i++) {
+            greedy.does(() -> transaction.publish(persistent("", "q", BODY)));
+        }
+
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(greedy.<Void>asks(transaction::commit).error()).asString().contains("uncommitted messages");
+        assertThat(upload(greedy, 1_000_000, 20_000).error).isNull();
     }
 
     @Test
@@ -418,6 +506,63 @@ class DiskShareTest {
         }
 
         assertDeletionHelps();
+    }
+
+    /** The request returns its refusal, or null. */
+    private void assertRationed(Supplier<Object> request) {
+        Object refusal = IntStream.range(0, 300).mapToObj(_ -> request.get()).filter(Objects::nonNull).findFirst().orElseThrow();
+
+        assertThat(refusal).asString().containsIgnoringCase("reserve");
+        TestClient bystander = connect("bystander");
+        bystander.declaresDurable("own", Map.of());
+        bystander.settles(bystander.gets("q"), Delivery.Outcome.ACCEPTED).result();
+        assertDeletionHelps();
+    }
+
+    @Test
+    void shouldRationTheReserveAmongAddresses() {
+        startOnAFullDisk(0);
+
+        assertRationed(() -> greedy.<Void>asks(reply -> greedy.client.topology().declareAddress(
+                new AddressSpec("a" + broker.log().end(), Set.of(RoutingType.ANYCAST)), reply)).error);
+    }
+
+    @Test
+    void shouldRationTheReserveAmongLinks() {
+        startOnAFullDisk(0);
+
+        assertRationed(() -> new TestInboundStream(greedy, "s" + broker.log().end()).opened.error);
+    }
+
+    private XaResult ask(Consumer<Consumer<XaResult>> request) {
+        return greedy.<XaResult>asks(reply -> request.accept(reply::onSuccess)).result();
+    }
+
+    @Test
+    void shouldRationTheReserveAmongXaBranches() {
+        startOnAFullDisk(0);
+        XaSession xa = greedy.client.openXa();
+        List<XaId> ended = IntStream.range(10, 12).mapToObj(i -> XaId.parse("1-aa-" + i)).toList();
+        for (XaId xid : ended) {
+            Delivery delivery = greedy.gets("q");
+            assertThat(ask(done -> xa.start(xid, XaSession.StartMode.NEW, 0, done))).isEqualTo(XaResult.OK);
+            greedy.does(() -> xa.acknowledge(xid, List.of(delivery), _ -> false));
+            ask(done -> xa.end(xid, XaSession.EndMode.SUCCESS, done));
+        }
+        assertThat(ask(done -> xa.prepare(ended.getFirst(), done))).isEqualTo(XaResult.OK);
+
+        assertRationed(() -> {
+            XaId xid = XaId.parse("1-bb-01");
+            XaResult started = ask(done -> xa.start(xid, XaSession.StartMode.NEW, 0, done));
+            if (started.isOk()) {
+                ask(done -> xa.end(xid, XaSession.EndMode.SUCCESS, done));
+                ask(done -> xa.rollback(xid, done));
+                return null;
+            }
+            assertThat(ask(done -> xa.prepare(ended.getLast(), done)).code()).isEqualTo(XaResult.Code.XA_RBROLLBACK);
+            assertThat(ask(done -> xa.commit(ended.getFirst(), false, done))).isEqualTo(XaResult.OK);
+            return started;
+        });
     }
 
     private void assertDeletionHelps() {

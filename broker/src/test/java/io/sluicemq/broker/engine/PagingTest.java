@@ -393,7 +393,7 @@ class PagingTest {
             next = taker.asks(reply -> taker.client.consumers().get("q", false, reply));
         }
         assertThat(held.size()).isBetween(1024, 2100);
-        assertThat(next.error).isInstanceOf(BrokerError.LimitReached.class);
+        assertThat(next.error).isInstanceOf(BrokerError.Overloaded.class);
         taker.settlesAll(held, Outcome.ACCEPTED);
         assertThat(TestBroker.text(taker.gets("q"))).isEqualTo("m" + held.size());
     }
