@@ -31,7 +31,8 @@ public enum Resource {
 
     DISK(Unit.BYTES, "disk space", "messages that need the disk are blocked"),
 
-    JOURNAL_RESERVE(Unit.BYTES, "the journal's reserve", "new durable definitions, session state and XA branches are refused"),
+    JOURNAL_RESERVE(Unit.BYTES, "the journal's reserve",
+            "new durable definitions, session state and XA branches are refused"),
 
     DIRECT_MEMORY(Unit.BYTES, "direct memory", "deliveries wait, and clients that do not read may be disconnected"),
 

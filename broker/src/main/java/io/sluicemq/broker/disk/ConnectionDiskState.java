@@ -23,7 +23,8 @@ public final class ConnectionDiskState {
     private long deadlockedBytes;
 
     /** @param waitingBytes the journal space of its blocked publishes and uncommitted messages */
-    public ConnectionDiskState(LoopDiskTracker tracker, TenantDiskAllowance tenant, Holder holder, LongSupplier waitingBytes) {
+    public ConnectionDiskState(LoopDiskTracker tracker, TenantDiskAllowance tenant, Holder holder,
+            LongSupplier waitingBytes) {
         this.tracker = tracker;
         this.tenant = tenant;
         this.holder = holder;

@@ -85,7 +85,8 @@ final class SessionBudget implements ConnectionMemory {
     private boolean fitsSourceAllowance(long bytes) {
         long free = memory.ledger().capacity() - memory.ledger().used();
         return memory.holder().kind() == Holder.Kind.SOURCE_ADDRESS
-                && memory.used() + bytes <= free / SOURCE_ALLOWANCE_DIVISOR && bytes - memory.parent().headroom() < free;
+                && memory.used() + bytes <= free / SOURCE_ALLOWANCE_DIVISOR
+                && bytes - memory.parent().headroom() < free;
     }
 
     /** Charges the client's properties, which the size of a handshake frame bounds. */

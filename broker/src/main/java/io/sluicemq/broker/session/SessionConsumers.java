@@ -190,7 +190,8 @@ public final class SessionConsumers implements ConsumerOperations {
             } else if (session.topology().checkLock(queue) instanceof BrokerError locked) {
                 response.failed(queue.loop(), locked);
             } else if (!settled && !session.isAdmin() && queue.consumers().unackedAtLimit(session) > 0) {
-                response.failed(queue.loop(), new BrokerError.Overloaded(Resource.UNACKNOWLEDGED_MEMORY, session.holder()));
+                response.failed(queue.loop(),
+                        new BrokerError.Overloaded(Resource.UNACKNOWLEDGED_MEMORY, session.holder()));
             } else {
                 queue.consumers().get(consumer, () -> response.done(queue.loop(), null));
             }

@@ -246,7 +246,8 @@ final class XaBranch {
                 onePhase,
                 holdings -> registry.execute(() -> {
                     long bytes = add(holdings);
-                    home.reserve.acquire(registry.memory.holder().user(user), ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
+                    home.reserve.acquire(registry.memory.holder().user(user),
+                            ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
                     messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
                         abort(Code.XA_RBROLLBACK, registry.memoryLimitText(user));

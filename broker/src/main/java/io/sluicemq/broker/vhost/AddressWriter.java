@@ -82,8 +82,8 @@ public final class AddressWriter {
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
             response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
         } else if (host.topology().chargeReserve(session, () -> recordOf(name, types).encode(), response)
- && (!before.isEmpty()
-                || host.topology().charge(session, definition(name), bytesOf(name), name, response))) {
+                && (!before.isEmpty()
+                        || host.topology().charge(session, definition(name), bytesOf(name), name, response))) {
             publish(name, types);
             home.whenDurable(() -> response.done(home.loop, null));
         }

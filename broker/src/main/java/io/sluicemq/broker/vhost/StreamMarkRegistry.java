@@ -93,7 +93,8 @@ public final class StreamMarkRegistry {
                 return;
             }
             BridgeRecord.Mark mark = new BridgeRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
-            if (home.reserve.tryAcquire(host.holder().user(user), () -> mark.encode().length) instanceof BrokerError error) {
+            if (home.reserve.tryAcquire(host.holder().user(user),
+                    () -> mark.encode().length) instanceof BrokerError error) {
                 response.failed(home.loop, error);
                 return;
             }

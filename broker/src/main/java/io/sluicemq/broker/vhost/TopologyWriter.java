@@ -16,7 +16,6 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;

@@ -429,7 +429,8 @@ class DiskShareTest {
     @Test
     void shouldMakeTheUploadsOfALimitedTenantWaitForItsBlockedPublishes() {
         startLimitedTenant();
-        List<TestBodies.Upload> uploads = IntStream.range(0, 35).mapToObj(_ -> upload(connect("greedy"), 90_000, 0)).toList();
+        List<TestBodies.Upload> uploads =
+                IntStream.range(0, 35).mapToObj(_ -> upload(connect("greedy"), 90_000, 0)).toList();
         assertThat(uploads.getLast().finished).isFalse();
 
         for (int i = 0; i < uploads.size(); i++) {
@@ -510,7 +511,8 @@ class DiskShareTest {
 
     /** The request returns its refusal, or null. */
     private void assertRationed(Supplier<Object> request) {
-        Object refusal = IntStream.range(0, 300).mapToObj(_ -> request.get()).filter(Objects::nonNull).findFirst().orElseThrow();
+        Object refusal =
+                IntStream.range(0, 300).mapToObj(_ -> request.get()).filter(Objects::nonNull).findFirst().orElseThrow();
 
         assertThat(refusal).asString().containsIgnoringCase("reserve");
         TestClient bystander = connect("bystander");

@@ -410,7 +410,8 @@ final class SimulatedClient implements SessionListener {
                         : tx.publishes.stream().flatMap(sent -> sent.copies.stream())
                                 .anyMatch(copy -> copy.queue.refuses);
                 // A lasting alarm rolls back the transactions that hold its resource.
-                mayBeRefused |= (error instanceof BrokerError.Overloaded || error instanceof BrokerError.LimitReached) && alarms > tx.earlierAlarms;
+                mayBeRefused |= (error instanceof BrokerError.Overloaded || error instanceof BrokerError.LimitReached)
+                        && alarms > tx.earlierAlarms;
                 InvariantViolationError.unless(mayBeRefused || closing && error instanceof BrokerError.Unavailable,
                         "%s was rejected: %s",
                         tx, error);

@@ -46,6 +46,7 @@ class DiskExhaustionTest {
 
     private static final int DISK_MEBIBYTES = 64;
     private static final int QOS_1 = 2;
+    private static final int QOS_2 = 4;
     private static final int RETAIN = 1;
     private static final int SESSIONS = 50;
 
@@ -53,7 +54,8 @@ class DiskExhaustionTest {
     Path temp;
 
     private final List<AutoCloseable> clients = new ArrayList<>();
-    private final AtomicBoolean flooding = new AtomicBoolean(true);
+    /** Ends the floods that have started so far. */
+    private AtomicBoolean flooding = new AtomicBoolean(true);
     private TmpfsDisk disk;
     private ExhaustedBroker broker;
 
@@ -87,9 +89,13 @@ class DiskExhaustionTest {
     }
 
     private RawMqttClient mqtt(String clientId, boolean clean) throws IOException {
+        return mqtt(clientId, clean, GREEDY);
+    }
+
+    private RawMqttClient mqtt(String clientId, boolean clean, String user) throws IOException {
         RawMqttClient client = new RawMqttClient(broker.port(), 4, TIMEOUT);
         clients.add(client);
-        client.connect(clientId, clean, "", null, GREEDY, GREEDY);
+        client.connect(clientId, clean, "", null, user, user);
         return client;
     }
 
@@ -98,9 +104,10 @@ class DiskExhaustionTest {
     }
 
     private void flood(Send send) {
+        AtomicBoolean running = flooding;
         Thread.ofPlatform().daemon().start(() -> {
             try {
-                for (int i = 0; flooding.get(); i++) {
+                for (int i = 0; running.get(); i++) {
                     send.run(i);
                 }
             } catch (IOException | ShutdownSignalException e) {
@@ -115,18 +122,26 @@ class DiskExhaustionTest {
     }
 
     private void assertIsolated(String holder) throws Exception {
+        eventually().untilAsserted(() -> assertThat(broker.usage(Resource.DISK))
+                .matches(usage -> usage.used() > usage.capacity() / 4 * 3));
         broker.assertIsolated(Resource.DISK, holder);
         assertThat(broker.usage(Resource.DISK).capacity()).isGreaterThan((DISK_MEBIBYTES - 8L) << 20);
-        assertThat(broker.usage(Resource.DISK).used()).isGreaterThan(broker.usage(Resource.DISK).capacity() / 4 * 3);
         assertThat(broker.process().httpGet("/health/ready")).contains("\"status\":\"ready\"");
         assertThat(broker.process().log()).noneMatch(line -> line.contains("Journal is full"));
         flooding.set(false);
+        flooding = new AtomicBoolean(true);
     }
 
     @Test
-    @Exhausts(resource = Resource.DISK, by = ONE_LARGE_HOLDER)
-    void shouldStopOnlyTheProducersOfAForgottenQueue() throws Exception {
+    @Exhausts(resource = Resource.DISK, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
+    void shouldStopOnlyAForgottenQueueAndThenOnlyAUserWithManyQueues() throws Exception {
         start("");
+        exhaustWithAForgottenQueue();
+        eventually().until(() -> broker.usage(Resource.DISK).used() < 8 << 20);
+        exhaustWithManyQueues();
+    }
+
+    private void exhaustWithAForgottenQueue() throws Exception {
         channel(GREEDY).queueDeclare("forgotten", true, false, false, null);
         flood(GREEDY, 10_000, _ -> "forgotten");
 
@@ -138,10 +153,7 @@ class DiskExhaustionTest {
         broker.assertRecovered(Resource.DISK);
     }
 
-    @Test
-    @Exhausts(resource = Resource.DISK, by = MANY_SMALL_HOLDERS)
-    void shouldStopOnlyAUserWithManyQueues() throws Exception {
-        start("");
+    private void exhaustWithManyQueues() throws Exception {
         Channel channel = channel(GREEDY);
         for (int i = 0; i < 300; i++) {
             channel.queueDeclare("q" + i, true, false, false, null);
@@ -175,15 +187,17 @@ class DiskExhaustionTest {
     @ParameterizedTest
     @ValueSource(ints = {10_000, 1_000_000})
     @Tag("extended")
-    void shouldStopATemporaryQueueAtTheShareOfItsUser(int bodyBytes) throws Exception {
-        start("");
-        Channel owner = channel(GREEDY);
+    void shouldStopATemporaryQueueAtTheShareOfAUserWithoutPermissions(int bodyBytes) throws Exception {
+        start("  - {name: nobody, password: nobody, permissions: [{virtual-host: /}]}\n");
+        assertThatThrownBy(() -> channel("nobody").queueDeclare("named", true, false, false, null))
+                .hasStackTraceContaining("ACCESS_REFUSED");
+        Channel owner = channel("nobody");
         String queue = owner.queueDeclare().getQueue();
         for (int i = 0; i < 4; i++) {
-            flood(GREEDY, bodyBytes, _ -> queue);
+            flood("nobody", bodyBytes, _ -> queue);
         }
 
-        assertIsolated("user 'greedy'");
+        assertIsolated("user 'nobody'");
 
         owner.getConnection().close();
         broker.assertRecovered(Resource.DISK);
@@ -197,6 +211,7 @@ class DiskExhaustionTest {
         flood(i -> publisher.send("state/" + i, QOS_1 | RETAIN, "x".repeat(50_000)));
 
         assertIsolated("retained");
+        mqtt("bystander", true, BYSTANDER).send("own", QOS_1 | RETAIN, "value");
 
         RawMqttClient cleaner = mqtt("cleaner", true);
         for (int i = 0; i < 300; i++) {
@@ -322,6 +337,23 @@ class DiskExhaustionTest {
             mqtt(clientId(i % SESSIONS), false).close();
         }
 
+        assertTheWayOutIsOpen();
+    }
+
+    /** A message without subscribers needs no record, but its packet identifier does. */
+    @Test
+    @Tag("extended")
+    void shouldKeepTheReserveFromQos2Publishes() throws Exception {
+        startOnAFullDisk();
+        RawMqttClient publisher = mqtt(clientId(0), false);
+
+        assertThatThrownBy(() -> {
+            for (int i = 0; i < 10_000; i++) {
+                publisher.send("nowhere", QOS_2, "x");
+            }
+        }).isInstanceOf(IOException.class);
+
+        assertThat(broker.limitedHolders(Resource.JOURNAL_RESERVE)).anyMatch(each -> each.contains("user 'greedy'"));
         assertTheWayOutIsOpen();
     }
 }

@@ -23,6 +23,7 @@ import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -161,7 +162,7 @@ class HeapExhaustionTest {
         }
         flood(connectRaw().channel(1), 70_000, i -> withHeader(1, "keys" + i % count, "k" + i, 0));
 
-        eventually().until(() -> {
+        eventually().pollInterval(Duration.ofMillis(250)).until(() -> {
             long keys = 0;
             for (String queue : queues) {
                 keys += control.messageCount(queue);
@@ -228,12 +229,16 @@ class HeapExhaustionTest {
         declare("q", null);
         Channel open = transacted(connect());
         // A transaction is charged once it needs 256 KiB.
-        for (int step = 1; transactionHeadroom() > 250_000; step++) {
+        long headroom = 3_000_000;
+        for (int step = 0; headroom > 250_000; step++) {
             assertThat(step).isLessThan(100);
-            if (by == MANY_SMALL_HOLDERS && step % 4 == 0 && transactionHeadroom() > 600_000) {
+            if (by == MANY_SMALL_HOLDERS && headroom > 800_000) {
                 open = transacted(connect());
+                publishAndPageOut(open, 2_000);
+            } else {
+                publishAndPageOut(open, (int) Math.max(500, (headroom - 500_000) / 250));
             }
-            publishAndPageOut(open, 500);
+            headroom = Math.min(3_000_000, transactionHeadroom());
         }
         Channel refused = transacted(open.getConnection());
         publishAndPageOut(refused, 1_500);
