@@ -208,7 +208,7 @@ class ConfigReloadIT {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(get("/api/why").json())
                     .isEqualTo(JSON.readTree("{\"addresses\": [], \"omitted\": 0, \"resource_alarm\": null,"
-                            + " \"links\": [], \"links_omitted\": 0, \"waits\": []}"));
+                            + " \"links\": [], \"links_omitted\": 0, \"waits\": [], \"resources\": []}"));
             assertThat(get("/api/why?subject=nothing").json().get("addresses")).isEmpty();
             assertThat(get("/api/addresses?page=1").json().get("total_count").asInt()).isZero();
             assertThat(broker.addressStates()).isEmpty();
