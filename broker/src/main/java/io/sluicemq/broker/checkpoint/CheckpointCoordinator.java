@@ -4,6 +4,7 @@ import static io.sluicemq.broker.checkpoint.CheckpointChunks.CHUNK_BYTES;
 import static io.sluicemq.broker.checkpoint.CheckpointChunks.chunk;
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -72,6 +73,8 @@ public final class CheckpointCoordinator {
     private static final int MEMORY_BYTES_PER_CHANGED_ENTRY = 256;
     private static final int MIN_CHANGED_ENTRIES = 1 << 16;
     private static final int MAX_CHANGED_ENTRIES = 1 << 21;
+    /** Recovery also holds the entries that were added during a checkpoint, so a large fan-out must not outrun one. */
+    private static final int MEMORY_BYTES_PER_FAN_OUT_ENTRY = 128;
     private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final LogRateLimiter failures = new LogRateLimiter(RETRY_DELAY_NANOS);
@@ -233,6 +236,10 @@ public final class CheckpointCoordinator {
     private void begin() {
         written = 0;
         watchIndexChanges();
+        ConcurrentCounter entries = new ConcurrentCounter();
+        entries.add(Math.max(MIN_CHANGED_ENTRIES,
+                contexts[0].memory.budget().budgetBytes() / MEMORY_BYTES_PER_FAN_OUT_ENTRY));
+        limitFanOut(entries);
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
@@ -241,6 +248,12 @@ public final class CheckpointCoordinator {
                     from.loop.send(to.loop, () -> onBarrier(to));
                 }
             }));
+        }
+    }
+
+    private void limitFanOut(@Nullable ConcurrentCounter entries) {
+        for (LoopContext context : contexts) {
+            context.loop.execute(() -> context.journal().limitFanOut(entries));
         }
     }
 
@@ -392,6 +405,7 @@ public final class CheckpointCoordinator {
             begin();
         } else {
             again = false;
+            limitFanOut(null);
             finished();
         }
     }

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.store.ChunkIndex;
@@ -45,6 +46,8 @@ public final class BrokerJournal implements JournalListener {
     private static final int MAX_BUFFERED_REMOVALS = 32 << 10;
     private static final int MAX_CHUNK_BYTES = 128 << 10;
     private static final int NAME_SLOTS = 64;
+    /** With fewer queues per message, the speed of the disk limits the entries that a checkpoint can fall behind by. */
+    private static final int MIN_LIMITED_FAN_OUT = 32;
     private static final int PAGE_OUT_QUANTA_PER_BACKLOG = 4;
 
     /** Receives journal events on the owning loop. */
@@ -105,6 +108,9 @@ public final class BrokerJournal implements JournalListener {
     private Runnable sampleDue = () -> {};
     private boolean awaitsSample;
     private long indexChangesLeft = Long.MAX_VALUE;
+    /** Null unless a checkpoint is in progress. Shared by all loops. */
+    private @Nullable ConcurrentCounter fanOutEntriesLeft;
+    private boolean awaitsCheckpoint;
     private Runnable indexChanged = () -> {};
 
     public BrokerJournal(Journal journal, Loop loop, Listener listener) {
@@ -239,6 +245,12 @@ public final class BrokerJournal implements JournalListener {
             int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis,
             @Nullable StreamSequence sequence) {
         int queues = queueIds.length;
+        ConcurrentCounter entriesLeft =
+                queues < MIN_LIMITED_FAN_OUT || type == JournalRecordType.PAGED ? null : fanOutEntriesLeft;
+        if (entriesLeft != null && entriesLeft.sum() <= 0) {
+            awaitsCheckpoint = true;
+            return NONE;
+        }
         long position = awaitsSample ? JournalClient.NO_CAPACITY : client.claim(length);
         if (position == JournalClient.NO_CAPACITY) {
             return NONE;
@@ -250,6 +262,9 @@ public final class BrokerJournal implements JournalListener {
             complete = true;
         } finally {
             endClaim(type, complete);
+        }
+        if (entriesLeft != null) {
+            entriesLeft.add(-queues);
         }
         lastLength = length;
         lastQueues = queues;
@@ -405,6 +420,19 @@ public final class BrokerJournal implements JournalListener {
         indexChangesLeft -= entries;
         if (indexChangesLeft <= 0) {
             requestCheckpoint();
+        }
+    }
+
+    /**
+     * Limits the queue entries that messages with a large fan-out may add. Further ones find no capacity until the next call.
+     *
+     * @param entriesLeft null for no limit
+     */
+    public void limitFanOut(@Nullable ConcurrentCounter entriesLeft) {
+        fanOutEntriesLeft = entriesLeft;
+        if (awaitsCheckpoint) {
+            awaitsCheckpoint = false;
+            onCapacity();
         }
     }
 

@@ -358,6 +358,32 @@ class IndexBlockTest {
         assertThat(drain("q").deliveries).hasSize(30 * COUNT + 1).allMatch(Delivery::redelivered);
     }
 
+    @Test
+    void shouldHoldBackALargeFanOutUntilTheCheckpointIsWritten() {
+        use(JournaledTestBroker
+                .open(new JournaledTestBroker.Setup(1, JournaledTestBroker.SMALL.withSegmentBytes(1 << 20))
+                        .withMemory(8 << 20)));
+        for (int i = 0; i < 128; i++) {
+            client.declaresDurable("q" + i, Map.of());
+            client.binds("amq.fanout", "q" + i);
+        }
+        broker.pauseDisk();
+        var _ = broker.engine.finalCheckpoint();
+        broker.settle();
+
+        for (String text : numbers(0, 520)) {
+            client.does(() -> client.client.producers().publish(JournaledTestBroker.persistent("amq.fanout", "", text),
+                    null));
+            for (int i = 0; i < 4; i++) {
+                broker.stepWriter();
+            }
+        }
+
+        assertThat(broker.queue("q7").gauges().ready()).isEqualTo(65_536 / 128);
+        broker.resumeDisk();
+        assertThat(drain("q7").texts()).isEqualTo(numbers(0, 520));
+    }
+
     private void purgeAndCompact(String queue) {
         broker.checkpoint();
         client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply)).result();
