@@ -18,11 +18,15 @@ record ConnectPacket(
         int version, boolean cleanStart, int keepAliveSeconds, PacketProperties properties, String clientId,
         Packet.@Nullable Publish will, @Nullable String user, @Nullable String password) {
 
-    /** Mosquitto's bridges set the highest bit of the level, and try again without it if they are refused. */
-    static int readVersion(ByteBuf in) {
+    /** Mosquitto's bridges set this bit in the protocol level of MQTT 3.1 and 3.1.1. */
+    static final int BRIDGE = 0x80;
+
+    /** Returns the version, plus {@link #BRIDGE} if the client has set it. */
+    static int readLevel(ByteBuf in) {
         String name = DataTypeCodec.readString(in);
         int level = in.readUnsignedByte();
-        require(name.equals("MQTT") ? level == 4 || level == 5 : name.equals("MQIsdp") && level == 3,
+        int version = level & ~BRIDGE;
+require(name.equals("MQTT") ? version == 4 || level == 5 : name.equals("MQIsdp") && version == 3,
                 ReasonCode.UNSUPPORTED_VERSION, "the protocol version is not supported");
         return level;
     }

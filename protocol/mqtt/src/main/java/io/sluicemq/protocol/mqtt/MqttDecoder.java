@@ -45,6 +45,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
     private Packet.@Nullable Publish incomplete;
     /** The remaining payload of a refused PUBLISH. */
     private int skippedBytes;
+    private boolean bridge;
 
     @SuppressWarnings("this-escape") // the assembler only stores the reference
     MqttDecoder(MqttConnection connection) {
@@ -213,7 +214,9 @@ final class MqttDecoder implements BodyAssembler.Listener {
                 "the reserved flags are not valid");
         switch (type) {
             case Packet.CONNECT -> {
-                connection.setVersion(ConnectPacket.readVersion(in));
+                int level = ConnectPacket.readLevel(in);
+bridge = (level & ConnectPacket.BRIDGE) != 0;
+connection.setVersion(level & ~ConnectPacket.BRIDGE);
                 ConnectPacket connect = ConnectPacket.read(connection.version(), in);
                 requireEnd(in);
                 connection.onConnect(connect);
@@ -248,6 +251,9 @@ final class MqttDecoder implements BodyAssembler.Listener {
             String text = DataTypeCodec.readString(in);
             int options = subscribe ? in.readUnsignedByte() : 0;
             require(options < (connection.isVersion5() ? 0x40 : 3), MALFORMED, "reserved options are set");
+            if (bridge && subscribe) {
+                options |= MqttSubscriptions.RETAIN_AS_PUBLISHED | (text.startsWith("$share/") ? 0 : MqttSubscriptions.NO_LOCAL);
+            }
             Subscription filter = TopicNames.parseFilter(text, id << Byte.SIZE | options);
             require((options & 3) < 3 && options < 0x30
                     && (filter == null || filter.group().isEmpty() || (options & MqttSubscriptions.NO_LOCAL) == 0),

@@ -41,7 +41,7 @@ final class MqttSubscriptions {
     // The subscription options. The bits above them hold the subscription identifier.
     static final int NO_LOCAL = 0x04;
     private static final int QOS = 0x03;
-    private static final int RETAIN_AS_PUBLISHED = 0x08;
+    static final int RETAIN_AS_PUBLISHED = 0x08;
     private static final int RETAINED_IF_NEW = 0x10;
     private static final int NO_RETAINED = 0x20;
 

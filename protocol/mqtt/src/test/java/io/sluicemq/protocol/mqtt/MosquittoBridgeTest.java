@@ -1,0 +1,33 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.protocol.mqtt.MqttWireClient.RETAIN;
+import static io.sluicemq.protocol.mqtt.MqttWireClient.packet;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.protocol.common.InMemoryBroker;
+import java.util.List;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class MosquittoBridgeTest extends MqttFixture {
+
+    @ParameterizedTest
+    @CsvSource({"MQTT, 0x84", "MQIsdp, 0x83"})
+    void shouldKeepTheRetainFlagAndSendNoEcho(String name, int level) {
+        MqttWireClient bridge = new MqttWireClient(broker);
+        assertThat(bridge.call(packet(0x10, name, (byte) level, (byte) 0xC0, 0, "b", "b", InMemoryBroker.PASSWORD)))
+                .containsExactly("CONNACK 00");
+        bridge.call(packet(0x82, 1, "x/#", (byte) 0));
+
+        bridge.connection.send(packet(0x30 | RETAIN, "x/a", "old".getBytes(UTF_8)));
+        assertThat(bridge.connection.takeBytes()).isEmpty();
+        assertThat(retained("x/#")).containsExactly("retained x/a=old");
+
+        MqttWireClient local = connect("local");
+        for (String value : List.of("new", "")) {
+            local.publish("x/a", RETAIN, value);
+            assertThat(bridge.connection.takeBytes()).isEqualTo(packet(0x30 | RETAIN, "x/a", value.getBytes(UTF_8)));
+        }
+    }
+}
