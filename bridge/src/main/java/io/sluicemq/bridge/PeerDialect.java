@@ -52,6 +52,18 @@ enum PeerDialect {
         };
     }
 
+    /** Returns whether a topic's messages each name their exchange and routing key, on a link without a target. */
+    boolean hasExchanges() {
+        return this == RABBITMQ || this == BROKER_J;
+    }
+
+    String exchangeAddress(String exchange, String key) {
+        return this == RABBITMQ
+                ? "/exchanges/" + PercentEncoding.encode(exchange)
+                        + (key.isEmpty() ? "" : "/" + PercentEncoding.encode(key))
+                : exchange + "/" + key;
+    }
+
     /** Returns the value of the open frame's hostname field that selects a virtual host. */
     String hostname(String virtualHost) {
         return this == BROKER_J ? virtualHost : "vhost:" + virtualHost;
@@ -67,7 +79,7 @@ enum PeerDialect {
         return this != BROKER_J;
     }
 
-    /** Returns whether the outcome only means that a topic has no subscriber. */
+    /** Returns whether the outcome means that the peer routed the message to no queue. */
     boolean isUnroutable(@Nullable DeliveryState outcome) {
         return this == RABBITMQ && outcome instanceof Released;
     }

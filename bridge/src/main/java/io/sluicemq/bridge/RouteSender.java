@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
 import io.sluicemq.api.bridge.BridgeDelivery;
 import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.consumer.Delivery;
@@ -28,6 +29,7 @@ import java.util.Objects;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
+import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
@@ -224,8 +226,25 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
                     .put(LinkProperties.HOLDS_TOPICS, route.linkQueue() == null ? null : true)
                     .put(LinkProperties.RESOLVE_ONLY, purpose == Purpose.RESOLVE)
                     .map());
+        } else if (addressesEachMessage()) {
+            attach.setTarget(new Target());
         }
         return attach;
+    }
+
+    private boolean addressesEachMessage() {
+        return route.linkQueue() != null && peer.dialect().hasExchanges();
+    }
+
+    /** Returns the peer's address for a message. */
+    String addressOf(Delivery delivery) {
+        if (!addressesEachMessage()) {
+            return route.remoteAddress();
+        }
+        List<String> topics = bridged(delivery).topics();
+        return topics.isEmpty()
+                ? peer.dialect().exchangeAddress(delivery.message().exchange(), delivery.message().routingKey())
+                : peer.dialect().exchangeAddress(topics.get(0), topics.get(1));
     }
 
     // ---- credit
@@ -357,7 +376,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         List<String> path = bridged(delivery).path();
         long now = loop.currentTimeMillis();
         if (peer.isForeign()) {
-            ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
+            String to = addressesEachMessage() ? addressOf(delivery) : null;
+ForeignMessageCodec.encode(delivery, path, to, peer.dialect().acceptsOtherUserIds(), now, encoder);
         } else {
             StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), now, encoder);
         }
@@ -366,9 +386,16 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     @Override
     public void onOutcome(Delivery delivery, @Nullable DeliveryState outcome) {
         ErrorCondition cause = outcome instanceof Rejected rejected ? rejected.getError() : null;
-        if (outcome instanceof Accepted || (route.linkQueue() != null && peer.dialect().isUnroutable(outcome))) {
+        if (peer.dialect().isUnroutable(outcome)) {
+            // A retry would keep the messages for the exchange's other routes waiting behind this one.
+            boolean alone = route.linkQueue() instanceof BridgeQueueSpec topic
+                    && !peer.operations().hasSingleRoute(requireNonNull(topic.pattern()));
+            cause = new ErrorCondition(alone ? AmqpError.INVALID_FIELD : AmqpError.NOT_FOUND,
+                    "the peer routed a message to no queue; check its queues and bindings");
+        }
+        if (outcome instanceof Accepted) {
             route.onTransferred(error() == null);
-            settleLater(delivery, outcome instanceof Accepted ? Outcome.ACCEPTED : Outcome.FILTERED);
+            settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             route.onMessageRefused(describe(cause));
             bridged(delivery).setRefusal(describe(cause));

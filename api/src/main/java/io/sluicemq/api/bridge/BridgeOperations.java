@@ -17,6 +17,9 @@ public interface BridgeOperations {
     /** Returns the node ID: the broker's persistent ID, a colon and the virtual host name. */
     String nodeId();
 
+    /** Returns whether all messages of a topic take one route, as for a fanout exchange or a key of {@code amq.topic}. */
+    boolean hasSingleRoute(String topic);
+
     /**
      * Selects the users whose inbound streams this session may take over; initially none. Opening a stream of any other
      * user fails with {@code AccessRefused}.

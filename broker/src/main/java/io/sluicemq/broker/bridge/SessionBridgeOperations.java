@@ -14,6 +14,8 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -57,6 +59,12 @@ public final class SessionBridgeOperations implements BridgeOperations {
     public SessionBridgeOperations(BridgeSession session, BridgeQueueRegistry registry) {
         this.session = session;
         this.registry = registry;
+    }
+
+    @Override
+    public boolean hasSingleRoute(String topic) {
+        Exchange<QueueProxy> exchange = session.host().table().exchange(topic);
+        return exchange == null || exchange.type() == ExchangeType.FANOUT;
     }
 
     @Override

@@ -1,31 +1,51 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.vavr.collection.HashMap;
 import org.jspecify.annotations.Nullable;
 
-/** The bindings of a direct exchange, by routing key. */
-record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey) implements BindingIndex<Q> {
+/**
+ * The bindings of a direct exchange, by routing key.
+ *
+ * @param bridges the queues of the bridges that forward every message of the exchange
+ */
+record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTargets<Q> bridges) implements BindingIndex<Q> {
 
     @Override
     public DirectBindingIndex<Q> with(Binding binding, @Nullable Q queue) {
+if (takesAllKeys(binding)) {
+return new DirectBindingIndex<>(byKey, bridges.with(binding, queue));
+}
         BindingTargets<Q> targets = byKey.getOrElse(binding.routingKey(), BindingTargets.none());
-        return new DirectBindingIndex<>(byKey.put(binding.routingKey(), targets.with(binding, queue)));
+        return new DirectBindingIndex<>(byKey.put(binding.routingKey(), targets.with(binding, queue)), bridges);
     }
 
     @Override
     public DirectBindingIndex<Q> without(Binding binding, @Nullable Q queue) {
+if (takesAllKeys(binding)) {
+return new DirectBindingIndex<>(byKey, bridges.without(binding, queue));
+}
         BindingTargets<Q> rest = byKey.getOrElse(binding.routingKey(), BindingTargets.none()).without(binding, queue);
         return new DirectBindingIndex<>(
-                rest.isEmpty() ? byKey.remove(binding.routingKey()) : byKey.put(binding.routingKey(), rest));
+                rest.isEmpty() ? byKey.remove(binding.routingKey()) : byKey.put(binding.routingKey(), rest), bridges);
     }
 
     @Override
     public boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         BindingTargets<Q> targets = byKey.getOrElse(routingKey, null);
-        if (targets == null) {
-            return false;
+        if (!bridges.isEmpty()) {
+out.addAll(bridges);
+}
+if (targets == null) {
+return !bridges.isEmpty();
         }
         out.addAll(targets);
         return true;
+    }
+
+    /** A client cannot declare a queue with this prefix, and the binding for a peer's subscriber has arguments. */
+    private static boolean takesAllKeys(Binding binding) {
+        return binding.routingKey().equals("#") && binding.destination().startsWith(BridgeQueueSpec.PREFIX)
+                && binding.arguments().asMap().isEmpty();
     }
 }

@@ -43,7 +43,7 @@ public enum ExchangeType {
 
     <Q> BindingIndex<Q> emptyIndex(RoutingArguments exchangeArguments) {
         return switch (this) {
-            case DIRECT -> new DirectBindingIndex<>(HashMap.empty());
+            case DIRECT -> new DirectBindingIndex<>(HashMap.empty(), BindingTargets.none());
             case FANOUT -> new FanoutBindingIndex<>(BindingTargets.none());
             case TOPIC -> new TopicBindingIndex<>(TopicTrieNode.empty());
             case HEADERS -> new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());

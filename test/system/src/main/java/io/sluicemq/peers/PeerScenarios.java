@@ -1,10 +1,12 @@
 package io.sluicemq.peers;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import jakarta.jms.DeliveryMode;
@@ -12,6 +14,7 @@ import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -19,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.IntPredicate;
 import java.util.stream.IntStream;
 
@@ -61,6 +65,9 @@ final class PeerScenarios {
         }
         if (!peer.createsQueues()) {
             all.put("missing remote queue", this::missingQueue);
+            for (String type : List.of("fanout", "direct", "topic")) {
+                all.put("bridge of a " + type + " exchange", () -> bridgeExchange(type));
+            }
         }
         all.put("on-demand is refused", () -> refused("guest", "on-demand", "forward"));
         all.put("wrong password", () -> refused("hunter2", "always", "login"));
@@ -193,7 +200,49 @@ final class PeerScenarios {
             link.local.createProducer().send(link.local.createTopic("news"), "headline");
 
             assertThat(next(link, subscriber).getBody(String.class)).isEqualTo("headline");
+            if (!peer.hasSubscriptions()) {
+                link.awaitStatus(status -> assertThat(status.toString()).contains("REFUSED", "to no queue"));
+                peer.declare("unheard");
+                assertThat(next(link, consumer(link.remote, peer.queueAddress("unheard"))).getBody(String.class))
+                        .isEqualTo("no subscriber");
+            }
             link.awaitStatus(status -> assertThat(status.sent()).as(status.toString()).isEqualTo(2));
+        }
+    }
+
+    private void bridgeExchange(String type) throws Exception {
+        String name = "audit-" + type;
+        String key = "eu.orders";
+        peer.declare(name + "-queue");
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri("amqp://127.0.0.1:" + peer.port());
+        factory.setVirtualHost(peer.virtualHost());
+        try (Connection remote = factory.newConnection();
+                BridgedBroker link = new BridgedBroker(peer, "bridges", "guest", "topics: [" + name + "], forward: always")) {
+            remote.createChannel().exchangeDeclare(name, type);
+            remote.createChannel().queueBind(name + "-queue", name, key);
+            factory.setUri(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
+            factory.setVirtualHost("/");
+            try (Connection local = factory.newConnection()) {
+                var channel = local.createChannel();
+                channel.exchangeDeclare(name, type);
+                channel.confirmSelect();
+                AtomicBoolean returned = new AtomicBoolean();
+                channel.addReturnListener(_ -> returned.set(true));
+                // The bridge binds a new exchange asynchronously, and the broker returns the messages until then.
+                for (int routed = 0; routed < 10; routed++) {
+                    byte[] body = {(byte) routed};
+                    await().pollDelay(Duration.ZERO).atMost(BridgedBroker.TIMEOUT).until(() -> {
+                        channel.basicPublish(name, key, true, MessageProperties.BASIC, body);
+                        channel.waitForConfirmsOrDie();
+                        return !returned.getAndSet(false);
+                    });
+                }
+            }
+            JMSConsumer consumer = consumer(link.remote, peer.queueAddress(name + "-queue"));
+            for (int i = 0; i < 10; i++) {
+                assertThat(next(link, consumer).getBody(byte[].class)).containsExactly(i);
+            }
         }
     }
 

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Transfers messages to and from other products as plain AMQP 1.0 messages, with the path in an annotation. */
 public final class ForeignMessageCodec {
@@ -17,10 +18,11 @@ public final class ForeignMessageCodec {
     /**
      * Prepares the encoder for a delivery. Annotations without the prefix {@code x-} are reserved (§3.2.10) and omitted.
      *
+     * @param to replaces the message's address (§3.2.4), unless it is null
      * @param keepUserId false if the peer rejects the user-id of another user
      */
     public static void encode(
-            Delivery delivery, List<String> path, boolean keepUserId, long nowMillis, Amqp10MessageEncoder encoder) {
+            Delivery delivery, List<String> path, @Nullable String to, boolean keepUserId, long nowMillis, Amqp10MessageEncoder encoder) {
         encoder.prepare(delivery, nowMillis).rewriteHead((head, out) -> {
             int annotations = skip(head, 0, MessageSectionCode.HEADER);
             int properties = skip(head, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
@@ -28,13 +30,32 @@ public final class ForeignMessageCodec {
             int map = out.open(Amqp10TypeCode.MAP_32);
             int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, out);
             out.symbol(PATH).string(CommaSeparatedList.join(path)).close(map, kept + 2);
-            int rest = keepUserId ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
-            if (rest > properties) {
+            int rest = keepUserId && to == null ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
+            if (to != null) {
+                writeProperties(head, rest > properties ? EncodedValueReader.end(head, properties + 1) : -1, to, keepUserId, out);
+            } else if (rest > properties) {
                 Amqp10MessageEncoder.copyPropertiesWithout(
                         MessageSectionCode.USER_ID, head, EncodedValueReader.end(head, properties + 1), out);
             }
             out.copy(head, rest, head.length);
         });
+    }
+
+    /** @param original the offset of the message's own properties, or -1 */
+    private static void writeProperties(byte[] head, int original, String to, boolean keepUserId, Amqp10ValueWriter out) {
+        out.section(MessageSectionCode.PROPERTIES);
+        int list = out.open(Amqp10TypeCode.LIST_32);
+        for (int field = 0; field < MessageSectionCode.PROPERTIES_FIELDS; field++) {
+            int at = original < 0 ? -1 : EncodedValueReader.field(head, original, field);
+            if (field == MessageSectionCode.TO) {
+                out.string(to);
+            } else if (at < 0 || (field == MessageSectionCode.USER_ID && !keepUserId)) {
+                out.nullValue();
+            } else {
+                out.copy(head, at, EncodedValueReader.end(head, at));
+            }
+        }
+        out.close(list, MessageSectionCode.PROPERTIES_FIELDS);
     }
 
     /** Returns the end of the section at {@code at} if it has the given code, and otherwise {@code at}. */
