@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.options.Conventions;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
+import io.sluicemq.protocol.amqp10.message.EmbeddedAmqp10Decoder;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
@@ -39,7 +40,7 @@ final class ProtocolFactory {
     ProtocolFactory(
             ServerConfig config, Set<String> virtualHosts, CoreClusterView cluster, Supplier<BridgeEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
-                new Amqp010Provider(), new CoreProvider(cluster), new OpenWireProvider(),
+                new Amqp010Provider(), new CoreProvider(cluster, EmbeddedAmqp10Decoder::new), new OpenWireProvider(),
                 new StompProvider(config.stomp()), new MqttProvider(config.mqtt()));
         webSocketOrigins = config.webSocketOrigins();
         settings = settingsOf(config, virtualHosts);

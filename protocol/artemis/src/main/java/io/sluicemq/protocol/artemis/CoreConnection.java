@@ -19,6 +19,7 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.protocol.common.producer.EmbeddedMessageDecoder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -26,6 +27,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,6 +62,7 @@ final class CoreConnection extends ProtocolConnection {
 
     private final ProtocolContext context;
     private final CoreClusterView cluster;
+    final @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders;
     private final LoginSequence login;
     private final Map<Long, CoreSession> sessions = new TreeMap<>();
 
@@ -77,10 +80,11 @@ final class CoreConnection extends ProtocolConnection {
     /** Whether a session has claimed the client ID of the client's previous connection. */
     boolean clientIdRestored;
 
-    CoreConnection(TransportConnection transport, ProtocolContext context, CoreClusterView cluster) {
+    CoreConnection(TransportConnection transport, ProtocolContext context, CoreClusterView cluster, @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders) {
         super(transport, context, LOG);
         this.context = context;
         this.cluster = cluster;
+this.amqpDecoders = amqpDecoders;
         this.login = new LoginSequence(this, context.broker(), context.authenticator());
         setTimeToLive(DEFAULT_TTL_MILLIS);
         // A client that has reconnected may still acknowledge the IDs of its previous connection.

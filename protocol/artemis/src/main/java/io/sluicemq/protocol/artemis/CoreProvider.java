@@ -7,7 +7,10 @@ import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.SignatureProtocol;
+import io.sluicemq.protocol.common.producer.EmbeddedMessageDecoder;
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Registers the Core protocol, as spoken by the HornetQ and ActiveMQ Artemis clients. */
 public final class CoreProvider implements ProtocolProvider {
@@ -15,13 +18,16 @@ public final class CoreProvider implements ProtocolProvider {
     static final List<String> SIGNATURES = List.of(CoreDialect.ARTEMIS.name(), CoreDialect.HORNETQ.name());
 
     private final CoreClusterView cluster;
+    private final @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders;
 
     public CoreProvider() {
-        this(CoreClusterView.SINGLE_BROKER);
+        this(CoreClusterView.SINGLE_BROKER, null);
     }
 
-    public CoreProvider(CoreClusterView cluster) {
+    /** @param amqpDecoders decode the AMQP 1.0 messages that a Core bridge embeds; null to refuse those */
+    public CoreProvider(CoreClusterView cluster, @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders) {
         this.cluster = cluster;
+this.amqpDecoders = amqpDecoders;
     }
 
     /** Translates a filter in Artemis' syntax to a JMS selector. */
@@ -36,6 +42,6 @@ public final class CoreProvider implements ProtocolProvider {
 
     @Override
     public Protocol create(ProtocolContext context) {
-        return new SignatureProtocol(NAME, 0, SIGNATURES, transport -> new CoreConnection(transport, context, cluster));
+        return new SignatureProtocol(NAME, 0, SIGNATURES, transport -> new CoreConnection(transport, context, cluster, amqpDecoders));
     }
 }

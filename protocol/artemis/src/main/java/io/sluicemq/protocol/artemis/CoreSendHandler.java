@@ -49,6 +49,8 @@ final class CoreSendHandler {
     private final Upload regularBody;
 
     private @Nullable IncomingCoreMessage large;
+    /** The body of the latest embedded message, which may still wait for its route. */
+    private StoredBody extractedBody = StoredBody.NONE;
 
     /** HornetQ omits the address if it is the first to which the session tried to send. */
     private @Nullable String defaultAddress;
@@ -330,6 +332,7 @@ final class CoreSendHandler {
         forgetLargeHeader();
         largeBody.body.release();
         regularBody.body.release();
+extractedBody.release();
         removeProducers(_ -> true);
         checkComplete();
     }
@@ -340,6 +343,7 @@ final class CoreSendHandler {
         private final long number = session.confirmations.hold();
 
         private StoredBody stored = StoredBody.NONE;
+        private @Nullable EmbeddedMessageReader embedded;
         private @Nullable CoreError failure;
 
         PendingSend(CoreProducer producer, long call) {
@@ -356,7 +360,31 @@ final class CoreSendHandler {
             stored = body;
             if (refusal != null) {
                 reject(refusal);
-            } else if (producer.route(message.routingType()) instanceof PublishDestination destination) {
+            } else if (!EmbeddedMessageReader.isEmbedded(message, body)) {
+                route(message, message.routingType());
+            } else if (connection.amqpDecoders == null) {
+                reject(CoreError.unsupported("An embedded AMQP message"));
+            } else {
+                embedded = new EmbeddedMessageReader(
+                        session, message, body, connection.amqpDecoders.get(), error -> onExtracted(message, error));
+                embedded.start();
+            }
+        }
+
+        private void onExtracted(IncomingCoreMessage message, @Nullable CoreError error) {
+            stored = Objects.requireNonNull(embedded).body();
+            extractedBody = stored;
+            if (error != null) {
+                reject(error);
+            } else if (session.isOpen()) {
+                route(message, embedded.routingType());
+            } else {
+                stored.release();
+            }
+        }
+
+        private void route(IncomingCoreMessage message, byte routingType) {
+            if (producer.route(routingType) instanceof PublishDestination destination) {
                 publish(message, destination);
             } else {
                 producer.openRoute(session.commands.request(
@@ -365,10 +393,12 @@ final class CoreSendHandler {
         }
 
         private void publish(IncomingCoreMessage incoming, PublishDestination to) {
-            Message message =
-                    connection.names().qualifyReplyTo(incoming.withoutOtherUsers(connection.user())).toMessage(
-                            to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), connection.session(),
-                            loop().currentTimeMillis());
+            String key = Objects.requireNonNullElse(to.routingKey(), "");
+            Message message = embedded != null
+                    ? embedded.toMessage(to.exchange(), key, loop().currentTimeMillis())
+                    : connection.names().qualifyReplyTo(incoming.withoutOtherUsers(connection.user()))
+                            .toMessage(to.exchange(), key, connection.session(), loop().currentTimeMillis());
+            embedded = null; // a blocked send must not retain the content
             message.scope(to.scope());
             // Tracking a send costs a task from the queue's event loop.
             boolean tracked = call != CoreSession.NO_RESPONSE || message.durable() || session.confirmations.isEnabled();

@@ -495,6 +495,11 @@ public final class Amqp10MessageParser {
         return this;
     }
 
+    /** Replaces the time-to-live for {@link #toMessage} by what remains of it. */
+    void setRemainingTtl(long millis) {
+        ttlMillis = millis;
+    }
+
     /** Returns a copy of the binary delivery annotation with this key, or null. */
     byte @Nullable [] deliveryAnnotation(byte[] key) {
         int at = deliveryAnnotationsFrom == deliveryAnnotationsTo

@@ -26,6 +26,8 @@ public final class CoreHeader {
     /** The broker's name of a temporary destination in {@link #REPLY_TO}, for other protocols and linked brokers. */
     public static final String REPLY_NAME = "_AMQ_REPLY_NAME";
 
+    /** The duplicate ID that a Core bridge adds. It applies to one hop. */
+    public static final String BRIDGE_DUPLICATE_ID = "_AMQ_BRIDGE_DUP";
     static final String GROUP_ID = "_AMQ_GROUP_ID";
     static final String GROUP_SEQUENCE = "_AMQ_GROUP_SEQUENCE";
     static final String COMPRESSED = "_AMQ_LARGE_COMPRESSED";
@@ -91,6 +93,12 @@ public final class CoreHeader {
         return with(expiration(), properties);
     }
 
+    CoreHeader withoutProperty(String name) {
+        Map<String, @Nullable Object> properties = properties();
+        properties.remove(name);
+        return with(expiration(), properties);
+    }
+
     /** Applies {@link JmsRules#removeOtherUsers}. Encoding again also drops a repeated name that hides another user. */
     CoreHeader withoutOtherUsers(UserPrincipal user) {
         return propertyReader().seekProperty(JmsRules.VALIDATED_USER) || propertyReader().seekProperty(JmsRules.USER_ID)
@@ -111,7 +119,7 @@ public final class CoreHeader {
         return typeIndex == 1 ? null : "ID:" + id();
     }
 
-    byte type() {
+    public byte type() {
         return bytes[typeIndex];
     }
 

@@ -46,11 +46,13 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
     public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher,
             long nowMillis) {
         long ttl = header.expiration() <= 0 ? Message.NO_TTL : Math.max(0, header.expiration() - nowMillis);
+        Object bridgeId = header.property(CoreHeader.BRIDGE_DUPLICATE_ID);
+        CoreHeader kept = bridgeId == null ? header : header.withoutProperty(CoreHeader.BRIDGE_DUPLICATE_ID);
         Message message = new Message(
                 CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(),
-                CoreConverter.withOriginalCorrelation(header).bytes(), body, header.durable(), header.priority(), ttl,
+                CoreConverter.withOriginalCorrelation(kept).bytes(), body, header.durable(), header.priority(), ttl,
                 publisher);
         message.notBefore(JmsRules.deliverAt(header.property(CoreHeader.SCHEDULED_DELIVERY), nowMillis));
-        return message.group(header.group()).duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
+        return message.group(header.group()).duplicateId(DuplicateId.ofHeader(bridgeId != null ? bridgeId : header.property(DuplicateId.HEADER)));
     }
 }

@@ -16,9 +16,20 @@ public final class StoredBody {
     private final byte[] prefix;
     private boolean released;
 
-    StoredBody(@Nullable ChunkedBody chunks, byte[] prefix) {
+    /** Takes over one reference to {@code chunks}. */
+    public StoredBody(@Nullable ChunkedBody chunks, byte[] prefix) {
         this.chunks = chunks;
         this.prefix = prefix;
+    }
+
+    /** Returns null for {@link #NONE}. */
+    public @Nullable ChunkedBody chunks() {
+        return chunks;
+    }
+
+    /** Returns the first bytes of the chunks. */
+    public byte[] prefix() {
+        return prefix;
     }
 
     /** Returns the length in bytes; 0 for {@link #NONE}. */
