@@ -386,7 +386,7 @@ public enum LogEvent {
             "Fix the file or restore a backup."),
     UNKNOWN_GROUP(7206, Level.WARN, "A user belongs to a group that does not exist, and gains nothing from it.",
             "Correct the name, or create the [group](../guides/security.md#groups)."),
-    ANONYMOUS_LISTENER(7207, Level.WARN, "A listener that is not on loopback serves clients without credentials.",
+    ANONYMOUS_LISTENER(7207, Level.WARN, "A listener ignores credentials, or is not on loopback and serves clients without them.",
             "Check the permissions of its [anonymous-user](../guides/security.md#clients-without-credentials)."),
     PROXY_HEADER_INVALID(7208, Level.WARN,
             "A connection from one of `trusted-proxies` did not start with a valid PROXY header, and was closed.",

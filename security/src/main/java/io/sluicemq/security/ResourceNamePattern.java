@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  * <li>{@value PermissionPatterns#REGEX} followed by an RE2 expression, which is unanchored by default as in RabbitMQ.
  * </ul>
  *
- * <p>The other prefixes in {@link PermissionPatterns} limit what a pattern covers.
+ * <p>The other prefixes in {@link PermissionPatterns} limit what a pattern covers. A wildcard pattern may have
+ * exceptions, as in {@code # except payroll.# except hr.#}.
  *
  * <p>Both forms may contain the {@linkplain #with variables} {@code {user}}, {@code {client-id}} and {@code {vhost}}.
  *
@@ -60,7 +61,10 @@ public final class ResourceNamePattern {
     private final @Nullable Pattern regex;
     private final boolean matchesAll;
 
-    private ResourceNamePattern(String prefix, String text, @Nullable Pattern regex) {
+    private final List<ResourceNamePattern> exceptions;
+
+    private ResourceNamePattern(String prefix, String text, @Nullable Pattern regex, List<ResourceNamePattern> exceptions) {
+this.exceptions = exceptions;
         this.coversQueues = !prefix.equals(TOPICS);
         this.coversTopics = !prefix.equals(QUEUES);
         this.coversKeys = !prefix.equals(RABBITMQ);
@@ -69,7 +73,7 @@ public final class ResourceNamePattern {
         this.hasVariables = text.indexOf('{') >= 0 && VARIABLE.matcher(text).find();
         this.wildcards = WildcardPattern.of(regex == null ? text : "");
         this.regex = regex;
-        this.matchesAll = regex == null ? WildcardPattern.normalize(text).equals("#") : isMatchAll(regex.pattern());
+        this.matchesAll = regex == null ? exceptions.isEmpty() && WildcardPattern.normalize(text).equals("#") : isMatchAll(regex.pattern());
     }
 
     private static boolean isMatchAll(String regex) {
@@ -86,19 +90,26 @@ public final class ResourceNamePattern {
         String body = text.substring(prefix.length());
         if (prefix.endsWith(REGEX)) {
             try {
-                return new ResourceNamePattern(prefix, body, compile(text, body));
+                return new ResourceNamePattern(prefix, body, compile(text, body), List.of());
             } catch (PatternSyntaxException e) {
                 throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
                         + " and backreferences are unsupported): " + e.getDescription(), e);
             }
         }
-        Optional<String> error = WildcardPattern.validateWildcards(body)
+        List<String> parts = List.of(body.split(PermissionPatterns.EXCEPT, -1));
+        List<ResourceNamePattern> exceptions = parts.stream().skip(1).map(ResourceNamePattern::of).toList();
+        // A variable without a value matches nothing, which in an exception would widen the access.
+        if (exceptions.stream().anyMatch(each -> each.hasVariables || !each.prefix.isEmpty())) {
+            throw new IllegalArgumentException("'" + text + "' has a prefix or a variable in an exception");
+        }
+        String included = parts.getFirst();
+        Optional<String> error = WildcardPattern.validateWildcards(included)
                 .map(reason -> reason + ", or a regular expression after '" + REGEX + "'")
-                .or(() -> WildcardPattern.validate(body));
+                .or(() -> WildcardPattern.validate(included));
         if (error.isPresent()) {
             throw new IllegalArgumentException("'" + text + "' " + error.get());
         }
-        return new ResourceNamePattern(prefix, body, null);
+        return new ResourceNamePattern(prefix, included, null, exceptions);
     }
 
     private static Pattern compile(String text, String regex) {
@@ -137,7 +148,7 @@ public final class ResourceNamePattern {
         String bound = result.append(text, end, text.length()).toString();
         try {
             // A value must not turn a wildcard pattern into a regular expression.
-            return regex == null ? new ResourceNamePattern(prefix, bound, null) : of(prefix + bound);
+            return regex == null ? new ResourceNamePattern(prefix, bound, null, exceptions) : of(prefix + bound);
         } catch (IllegalArgumentException tooLong) {
             return this;
         }
@@ -149,13 +160,20 @@ public final class ResourceNamePattern {
         }
         // RabbitMQ's idiom for no access must not match the empty routing key of a topic.
         return regex == null
-                ? wildcards.matches(name)
+                ? wildcards.matches(name) && !isExcepted(name)
                 : !regex.pattern().equals("^$") && regex.matcher(name).find();
+    }
+
+    /** A permission for one of the two exchanges would include all topics or all queues. */
+    private boolean isExcepted(String name) {
+        return !exceptions.isEmpty() && (name.equals("amq.topic") || name.equals("amq.default")
+                || exceptions.stream().anyMatch(each -> each.matches(name)));
     }
 
     /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */
     boolean matchesAllOf(String bindingKey) {
-        return matchesAll || regex == null && !hasVariables && wildcards.covers(WildcardPattern.of(bindingKey));
+        return matchesAll || regex == null && !hasVariables && wildcards.covers(WildcardPattern.of(bindingKey))
+&& exceptions.stream().noneMatch(each -> each.mayMatchSomeOf(bindingKey));
     }
 
     boolean mayMatchSomeOf(String bindingKey) {
@@ -164,7 +182,7 @@ public final class ResourceNamePattern {
         }
         WildcardPattern key = WildcardPattern.of(bindingKey);
         if (regex == null) {
-            return wildcards.overlaps(key);
+            return wildcards.overlaps(key) && exceptions.stream().noneMatch(each -> each.matchesAllOf(bindingKey));
         }
         String start = key.literalPrefix();
         String shortest = start.substring(0, Math.max(0, start.length() - 1)); // a.# also matches a
@@ -186,6 +204,10 @@ public final class ResourceNamePattern {
             return ".*";
         }
         StringBuilder all = new StringBuilder("^");
+        exceptions.forEach(each -> all.append("(?!").append(each.regex()).append(')'));
+        if (WildcardPattern.normalize(text).equals("#")) {
+            return all.append(".*").toString();
+        }
         boolean needsDot = false;
         for (String word : WildcardPattern.normalize(text).split("\\.", -1)) {
             if (word.equals("#")) {
@@ -241,6 +263,6 @@ public final class ResourceNamePattern {
 
     @Override
     public String toString() {
-        return prefix + text;
+        return prefix + text + exceptions.stream().map(each -> PermissionPatterns.EXCEPT + each).collect(Collectors.joining());
     }
 }

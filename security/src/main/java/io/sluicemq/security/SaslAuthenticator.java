@@ -117,6 +117,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     @Override
     public List<String> mechanisms(Peer peer) {
+        if (peer.policy().ignoresCredentials()) {
+            return List.of("PLAIN", "AMQPLAIN", "ANONYMOUS"); // with SCRAM, the broker must prove that it knows the password
+        }
         List<String> offered = new ArrayList<>();
         if (peer.certificate() != null) {
             offered.add("EXTERNAL");
@@ -165,6 +168,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                         ? AuthenticationException.missingCredentials()
                         : new AuthenticationException(null, "the SASL mechanism was not offered");
             };
+        }
+        if (peer.policy().ignoresCredentials()) {
+            return response -> response == null ? SaslMechanism.emptyChallenge() : anonymous(peer);
         }
         Function<Credentials, AuthenticationResult> verifier = credentials -> {
             AuthenticationResult remote = external.authenticate(credentials);

@@ -123,6 +123,11 @@ public final class AddressOptions {
         return with(AddressConfigKeys.MAX_REDELIVERY_DELAY, delay);
     }
 
+    /** Delivers a message again that an OpenWire client rejects after its own redeliveries. */
+    public AddressOptions redeliverPoisonMessages(boolean redeliver) {
+        return with(AddressConfigKeys.REDELIVER_POISON, redeliver);
+    }
+
     /** Sets the queue, created on demand, for messages that are rejected or exceed their delivery attempts. */
     public AddressOptions deadLetterAddress(String queue) {
         return with(AddressConfigKeys.DEAD_LETTER_ADDRESS, queue);

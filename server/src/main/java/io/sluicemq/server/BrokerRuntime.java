@@ -229,7 +229,9 @@ final class BrokerRuntime {
                     + "listeners." + name + ".port";
             TcpListener bound = bind(loops, listener.address(), started.tls().get(name), listener.clients(), key);
             listeners.put(name, bound);
-            if (listener.clients().login().anonymousUser() instanceof String user
+            if (listener.clients().login().ignoresCredentials()) {
+                LogEvent.ANONYMOUS_LISTENER.log(LOG, "Listener {} on {} accepts any credentials", name, listener.address());
+            } else if (listener.clients().login().anonymousUser() instanceof String user
                     && (!bound.address().getAddress().isLoopbackAddress()
                             || !listener.clients().trustedProxies().isEmpty())) {
                 LogEvent.ANONYMOUS_LISTENER.log(LOG,

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR2}, a
  * 32-bit length, the loopback and TLS flags, and four length-prefixed fields: connection name, address, certificate
  * subject and the relaying node. Two more, which earlier releases omit and skip, hold the listener's {@link LoginPolicy}.
- * The ID and the flag {@code closed} follow in the same way.
+ * The ID, the flag {@code closed} and the flag of the policy follow in the same way.
  *
  * @param connection the name of the client's connection to the follower
  * @param id a random number that identifies the relayed connection
@@ -54,7 +54,7 @@ public record RelayHeader(
         LoginPolicy policy = client.policy();
         writeField(out, Objects.requireNonNullElse(policy.anonymousUser(), "").getBytes(StandardCharsets.UTF_8));
         writeField(out, String.join(" ", policy.mechanisms()).getBytes(StandardCharsets.UTF_8));
-        out.writeLong(id).writeBoolean(closed);
+        out.writeLong(id).writeBoolean(closed).writeBoolean(policy.ignoresCredentials());
         out.setInt(start - Integer.BYTES, out.writerIndex() - start);
     }
 
@@ -84,10 +84,12 @@ public record RelayHeader(
             ByteBuf subject = readField(fields);
             X500Principal certificate = subject.isReadable() ? new X500Principal(ByteBufUtil.getBytes(subject)) : null;
             var entryPoint = new EntryPoint(readField(fields).toString(StandardCharsets.UTF_8), tls);
-            LoginPolicy policy = fields.isReadable() ? readPolicy(fields) : LoginPolicy.DEFAULT;
+            LoginPolicy names = fields.isReadable() ? readPolicy(fields) : LoginPolicy.DEFAULT;
+            long id = fields.isReadable() ? fields.readLong() : 0;
+            boolean closed = fields.isReadable() && fields.readBoolean();
+            var policy = new LoginPolicy(names.anonymousUser(), names.mechanisms(), fields.isReadable() && fields.readBoolean());
             return new RelayHeader(
-                    connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint,
-                    fields.isReadable() ? fields.readLong() : 0, fields.isReadable() && fields.readBoolean());
+                    connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint, id, closed);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
             throw new IOException("malformed field", e);
         }
@@ -97,7 +99,7 @@ public record RelayHeader(
         String user = readField(fields).toString(StandardCharsets.UTF_8);
         String mechanisms = readField(fields).toString(StandardCharsets.UTF_8);
         return new LoginPolicy(
-                user.isEmpty() ? null : user, mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")));
+                user.isEmpty() ? null : user, mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")), false);
     }
 
     /** Reads what {@link #writeField} has written, without copying it. */

@@ -226,7 +226,7 @@ class ClientRelayIT {
         }));
         RelayHeader header =
                 new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice"),
-                        new LoginPolicy("public", List.of("PLAIN", "EXTERNAL"))),
+                        new LoginPolicy("public", List.of("PLAIN", "EXTERNAL"), true)),
                         new TransportConnection.EntryPoint("b", true), 7, false);
         ByteBuf bytes = Unpooled.buffer();
         header.write(bytes);

@@ -8,10 +8,11 @@ import org.jspecify.annotations.Nullable;
  *
  * @param anonymousUser the user for clients without credentials, or null
  * @param mechanisms the SASL mechanisms to offer to clients with credentials; empty for all
+ * @param ignoresCredentials whether clients with credentials act as the anonymous user too
  */
-public record LoginPolicy(@Nullable String anonymousUser, List<String> mechanisms) {
+public record LoginPolicy(@Nullable String anonymousUser, List<String> mechanisms, boolean ignoresCredentials) {
 
-    public static final LoginPolicy DEFAULT = new LoginPolicy(null, List.of());
+    public static final LoginPolicy DEFAULT = new LoginPolicy(null, List.of(), false);
 
     public LoginPolicy {
         mechanisms = List.copyOf(mechanisms);

@@ -132,6 +132,14 @@ public interface Delivery {
         return false;
     }
 
+    /**
+     * Returns the delay before this redelivery if the queue redelivers {@link Outcome#POISONED} messages, and otherwise
+     * -1. Call on the {@link #origin}.
+     */
+    default long poisonRedeliveryDelayMillis() {
+        return -1;
+    }
+
     /** Returns whether the delivery is pre-settled, in which case {@link #settle} must not be called. */
     boolean settled();
 

@@ -8,10 +8,11 @@ import org.jspecify.annotations.Nullable;
  * @param initialMillis the delay after the first failure; by default 0, which redelivers immediately
  * @param multiplier the factor for each further failure, at least 1; by default 1
  * @param maxMillis the longest delay; by default ten times the initial delay, as in Artemis
+ * @param includesPoison whether a message counts as an ordinary failure when a client library gives up on it
  */
-public record RedeliveryBackoff(@Nullable Long initialMillis, @Nullable Double multiplier, @Nullable Long maxMillis) {
+public record RedeliveryBackoff(@Nullable Long initialMillis, @Nullable Double multiplier, @Nullable Long maxMillis, boolean includesPoison) {
 
-    public static final RedeliveryBackoff UNSET = new RedeliveryBackoff(null, null, null);
+    public static final RedeliveryBackoff UNSET = new RedeliveryBackoff(null, null, null, false);
 
     private static final int DEFAULT_MAX_FACTOR = 10;
 

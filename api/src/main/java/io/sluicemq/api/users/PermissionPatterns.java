@@ -28,6 +28,9 @@ public record PermissionPatterns(
     /** The prefix of a wildcard pattern that covers no queue. */
     public static final String TOPICS = "topics:";
 
+    /** Follows a wildcard pattern, and precedes each wildcard pattern of names that it does not cover. */
+    public static final String EXCEPT = " except ";
+
     public static final PermissionPatterns ALL = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
     public PermissionPatterns {

@@ -173,6 +173,13 @@ public final class AddressConfigKeys {
             .between(Duration.ofMillis(1), Duration.ofDays(365))
             .example("1m");
 
+    public static final Option<Boolean> REDELIVER_POISON = Option.of(
+            "redeliver-poison-messages",
+            OptionType.BOOLEAN,
+            "Whether a message that an OpenWire client rejects after its own redeliveries is delivered again, up to"
+                    + " `max-delivery-attempts`, as with ActiveMQ's redelivery plugin. If unset, it is dead-lettered.")
+            .example("true");
+
     private static final OptionType<String> QUEUE_NAME = NameOptionType.NAME.where(
             "a queue name, or a prefix or suffix with one {name}, that does not begin with amq.",
             name -> !name.startsWith("amq.") && TargetTemplate.isValid(name));
@@ -336,6 +343,7 @@ public final class AddressConfigKeys {
                     REDELIVERY_DELAY,
                     REDELIVERY_DELAY_MULTIPLIER,
                     MAX_REDELIVERY_DELAY,
+            REDELIVER_POISON,
                     DEAD_LETTER_ADDRESS,
                     EXPIRY_ADDRESS,
                     NON_DURABLE_LIMIT,

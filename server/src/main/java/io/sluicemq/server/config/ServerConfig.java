@@ -200,6 +200,12 @@ public record ServerConfig(
             HostPort address = new HostPort(section.get(ListenerConfigKeys.LISTENER_HOST), port);
             TlsConfig tls = secure ? tls(name, section.section(ListenerConfigKeys.LISTENER_TLS), problems) : null;
             listeners.add(ListenerConfig.of(name, address, tls, section));
+            if (section.get(ListenerConfigKeys.IGNORE_CREDENTIALS) && (!section.has(ListenerConfigKeys.ANONYMOUS_USER)
+                    || !section.get(ListenerConfigKeys.SASL_MECHANISMS).isEmpty())) {
+                problems.add(ConfigProblem.of(section.location(ListenerConfigKeys.IGNORE_CREDENTIALS),
+                        ListenerConfigKeys.LISTENERS.key() + "." + name,
+                        "listener " + name + " has ignore-credentials: expected anonymous-user and no sasl-mechanisms"));
+            }
             String other = address.port() == 0 ? null : taken.putIfAbsent(address, name);
             if (other != null) {
                 problems.add(ConfigProblem.of(

@@ -201,7 +201,7 @@ final class ActiveMqPolicies {
                 each -> ImportedConfig.covers(each, pattern) && config.addressSettings(each).has(DEAD_LETTERS))) {
             byDefault(pattern, DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, policy);
         }
-        policy.approximated("applies to messages that return to the queue; a message that an OpenWire client rejects"
-                + " after its own redeliveries is dead-lettered at once");
+        settings.option("redeliver-poison-messages", true, policy);
+        policy.approximated("also counts and delays the messages that return to the queue when a consumer closes");
     }
 }

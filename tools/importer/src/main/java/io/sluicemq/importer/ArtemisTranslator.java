@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -63,6 +64,8 @@ final class ArtemisTranslator {
     private final Map<String, List<String>> queuesByAddress = new LinkedHashMap<>();
     private final Set<String> multicastAddresses = new HashSet<>();
 
+    /** The declared addresses, with any prefix. */
+    private final Set<String> literalAddresses = new HashSet<>();
     private String delimiter = ".";
     private String anyWords = "#";
     private String singleWord = "*";
@@ -114,12 +117,45 @@ final class ArtemisTranslator {
         each("security-settings", "security-setting", this::securitySetting);
         ArtemisAddressSettings settings = new ArtemisAddressSettings(config, queuesByAddress);
         each("address-settings", "address-setting", setting -> {
-            if (!isManagement(setting)) {
+            if (!isManagement(setting) && !hasLiteralPrefix(setting, setting.get("match", "name"))) {
                 settings.add(setting, patterns(setting.get("match", "name")));
             }
         });
         settings.translate();
+defaultRoutingType();
         new ArtemisBridgeTranslator(config, this, settings).translate();
+    }
+
+    /** Returns the element {@code core} of Artemis 2. HornetQ and WildFly have none, and Artemis 1 also has {@code jms}. */
+    private Optional<SourceNode> version2Core() {
+        boolean version1 = scopes.stream().anyMatch(scope -> scope.name().equals("jms"))
+                && scopes.stream().noneMatch(scope -> scope.has("addresses"));
+        return scopes.stream().filter(scope -> !version1 && scope.name().equals("core")).findFirst();
+    }
+
+    /** An excerpt does not tell whether the rest of its file changes Artemis's default. */
+    private void defaultRoutingType() {
+        version2Core().filter(core -> core.has("acceptors") || core.parent().name().equals("configuration"))
+                .filter(_ -> !config.addressSettings("#").has("default-routing-type"))
+                .ifPresent(core -> config.addressSettings("#").option("default-routing-type", "multicast", core));
+    }
+
+    /**
+     * Skips a rule of Artemis 2 for {@code jms.queue.X}, which does not apply to {@code X} there. The rule stays if it
+     * matches a declared address, because that is imported without its prefix.
+     */
+    private boolean hasLiteralPrefix(SourceNode rule, SourceNode match) {
+        List<String> patterns = patterns(match);
+        if (version2Core().isEmpty() || withoutPrefix(patterns.getFirst()).equals(patterns.getFirst())) {
+            return false;
+        }
+        if (patterns.stream().anyMatch(each -> literalAddresses.stream().anyMatch(name -> ImportedConfig.covers(each, name)))) {
+            rule.approximated("also applies to the same names without jms.queue. or jms.topic.");
+            return false;
+        }
+        rule.skip(Kind.UNSUPPORTED, "Artemis 2 applies it only to addresses whose names include the prefix, and SluiceMQ"
+                + " removes the prefix from names; if clients use such names, remove it from the rule");
+        return true;
     }
 
     /** Skips a setting for the management address, which the default broker.xml has. */
@@ -199,6 +235,7 @@ final class ArtemisTranslator {
 
     private void address(SourceNode address) {
         String name = withoutPrefix(address.get("name").resourceName());
+literalAddresses.add(address.get("name").text());
         boolean onlyQueue = address.all("anycast/queue").size() == 1;
         address.each("anycast/queue", queue -> queue(queue, name, "anycast", onlyQueue));
         address.each("multicast/queue", queue -> queue(queue, name, "multicast", false));
@@ -218,6 +255,9 @@ final class ArtemisTranslator {
     }
 
     private void divert(SourceNode source) {
+if (hasLiteralPrefix(source, source.get("address"))) {
+return;
+}
         for (String name : List.of("transformer", "transformer-class-name")) {
             source.find(name).ifPresent(node -> node.skip(Kind.UNSUPPORTED, "messages are diverted unchanged"));
         }
@@ -255,6 +295,7 @@ final class ArtemisTranslator {
         String name = withoutPrefix(queue.get("name").text());
         String address = withoutPrefix(queue.find("address").map(SourceNode::resourceName).orElse(name));
         config.clients.destination(queue, "queue", name);
+literalAddresses.add(queue.text("address", queue.get("name").text()));
         queue(queue, address, address.equals(name) ? "anycast" : "multicast", true);
     }
 
@@ -299,7 +340,7 @@ final class ArtemisTranslator {
         Map<String, Set<String>> roles = new HashMap<>();
         List<String> patterns;
         try {
-            if (isManagement(setting)) {
+            if (isManagement(setting) || hasLiteralPrefix(setting, setting.get("match", "name"))) {
                 return;
             }
             patterns = patterns(setting.get("match", "name"));

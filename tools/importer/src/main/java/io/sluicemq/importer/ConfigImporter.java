@@ -18,7 +18,7 @@ public final class ConfigImporter {
      * The outcome of an import.
      *
      * @param yaml a configuration that passes {@code sluicemq config check}; empty if the import failed
-     * @param notes by {@linkplain ImportNote#impact impact} and then in file order; only the errors if the import failed
+     * @param notes by {@linkplain ImportNote#impact impact}, kind and file order; only the errors if the import failed
      * @param clientSettings the lines of text that replace the source's connection factories and JNDI entries
      */
     public record Result(String yaml, List<ImportNote> notes, List<String> clientSettings) {
@@ -57,7 +57,7 @@ public final class ConfigImporter {
         files.forEach(file -> file.root().report(notes));
         List<String> order = Stream.concat(paths.stream().map(Path::toString),
                 notes.stream().map(note -> note.location().source())).distinct().toList();
-        notes.sort(Comparator.comparing(ImportNote::impact)
+        notes.sort(ImportNote.MOST_IMPORTANT_FIRST
                 .thenComparingInt(note -> order.indexOf(note.location().source()))
                 .thenComparingInt(note -> note.location().line()));
         List<ImportNote> errors = notes.stream().filter(note -> note.kind() == Kind.ERROR).distinct().toList();
@@ -68,7 +68,7 @@ public final class ConfigImporter {
 
     /** An excerpt may consist only of settings that are known but not imported. */
     private static boolean isRecognized(SourceFile file) {
-        return file.root().peek().stream().anyMatch(node -> node.isSelected() || (file.format() == Format.XML
+        return (file.format() == Format.SYSCTL && file.path().toString().endsWith(".conf")) || file.root().peek().stream().anyMatch(node -> node.isSelected() || (file.format() == Format.XML
                 && SkippedSettingReasons.of(node.name(), node.location(), "").isPresent()));
     }
 
@@ -93,6 +93,7 @@ public final class ConfigImporter {
         new ActiveMqTranslator(config, activeMq).translate();
         new QpidTranslator(config, qpid).translate();
         new RabbitMqTranslator(config, roots(files, Format.JSON)).translate();
+roots(files, Format.SYSCTL).forEach(root -> new RabbitMqConfTranslator(config, root).translate());
         roots(files, Format.JAAS).forEach(root -> JaasTranslator.translate(root, config));
     }
 

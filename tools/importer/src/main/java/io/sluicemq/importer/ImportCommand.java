@@ -18,7 +18,8 @@ import picocli.CommandLine.Spec;
         footer = {
             "",
             "Reads the XML of Artemis, HornetQ, WildFly, ActiveMQ and Qpid, RabbitMQ's",
-            "definitions, and .properties files with users, roles or placeholder values.",
+            "definitions and rabbitmq.conf, and .properties files with users, roles or",
+"placeholder values.",
             "Prints one configuration, and lists on standard error each setting that is",
             "approximated or not imported. Exit codes: 0 converted, 2 malformed input.",
             "",

@@ -1,6 +1,7 @@
 package io.sluicemq.importer;
 
 import io.sluicemq.base.option.ConfigLocation;
+import java.util.Comparator;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
@@ -51,7 +52,15 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
             + "|last-value|ring-size|purge|non-destructive|auto-delete|pendingMessageLimit|subscriptionRecovery"
             + "|eviction|discarding|exclusive-queue|grouping|group-(buckets|rebalance|first)|redistribution|wildcard|slow-?consumer|interceptor"
             + "|(?<!jaas.{0,30})plugin|^(jms-)?(address|queue|topic|exchange|binding|policie|broker)s?(/|$)"
-            + "|/broker$");
+            + "|/broker$|^parameters(/(src|dest|ack)-.*)?$");
+
+    /** RabbitMQ's shovels and upstreams are parameters. */
+    private static final Pattern LINK = Pattern.compile(
+            "(?s)(.*/)?(parameters|bridge|federation|(up|down)stream|networkConnector|amqp-connection)(\\[[^]]*])?");
+
+    /** Orders by impact. Within that, a dropped link comes first, then other dropped settings, then approximations. */
+    static final Comparator<ImportNote> MOST_IMPORTANT_FIRST = Comparator.comparing(ImportNote::impact)
+            .thenComparing(ImportNote::kind).thenComparing(note -> !LINK.matcher(note.setting).matches());
 
     /** Ranks the note by the name of its setting; the names of resources in brackets do not count. */
     public Impact impact() {

@@ -151,13 +151,19 @@ final class ImportedConfig {
         return path.text().replaceFirst("^file:(//)?", "");
     }
 
-    /** Lets the clients of all listeners act as a user if they send no credentials. */
-    void anonymousUser(SourceNode source, String user) {
+    /** Lets the clients of all listeners act as a user if they send no credentials, or whatever they send. */
+    void anonymousUser(SourceNode source, String user, boolean anyCredentials) {
         OutputNode listeners = root.at("listeners");
         if (listeners.children().isEmpty()) {
             listeners.at("amqp");
         }
         listeners.children().forEach(listener -> listener.put("anonymous-user", user));
+        if (anyCredentials) {
+            listeners.children().forEach(listener -> listener.put("ignore-credentials", true));
+            source.approximated("every client acts as the user " + user + ", whatever credentials it sends."
+                    + " Add an administrator with 'sluicemq user add'");
+            return;
+        }
         source.approximated("clients without credentials act as the user " + user + "; a client that sends"
                 + " credentials needs a user of its own. Add an administrator with 'sluicemq user add'");
     }

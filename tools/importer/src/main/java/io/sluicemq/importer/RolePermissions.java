@@ -3,6 +3,7 @@ package io.sluicemq.importer;
 import static io.sluicemq.api.users.PermissionPatterns.QUEUES;
 import static io.sluicemq.api.users.PermissionPatterns.TOPICS;
 
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -16,12 +17,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts the role-based authorization of Artemis, HornetQ and ActiveMQ to one group per role. SluiceMQ's permissions
- * only allow, so a rule that cannot be expressed without widening access is left out.
+ * Converts the role-based authorization of Artemis, HornetQ and ActiveMQ to one group per role. A rule
+ * that cannot be expressed without widening access is left out.
  */
 final class RolePermissions {
 
@@ -42,8 +44,20 @@ final class RolePermissions {
             return !names().equals(pattern);
         }
 
-        String permissionPattern() {
-            return !hasKind() ? pattern : (pattern.startsWith(ImportedConfig.QUEUES) ? QUEUES : TOPICS) + names();
+        boolean covers(String kind) {
+            return !hasKind() || pattern.startsWith(ImportedConfig.QUEUES) == kind.equals(QUEUES);
+        }
+
+        boolean replaces(AccessRule wider) {
+            int order = ImportedConfig.bySpecificity(names(), wider.names());
+            return overrides && (order < 0 || (order == 0 && (hasKind() || !wider.hasKind())))
+                    && ImportedConfig.overlap(names(), wider.names());
+        }
+
+        /** Reading a topic includes subscribing to it, for which Artemis requires a further permission. */
+        boolean allows(String kind, String permission, String role) {
+            boolean subscribes = kind.equals(TOPICS) && permission.equals("read") && roles.containsKey(SUBSCRIBE);
+            return allows(permission, Set.of(role)) && (!subscribes || allows(SUBSCRIBE, Set.of(role)));
         }
 
         boolean allows(String permission, Set<String> userRoles) {
@@ -103,7 +117,7 @@ final class RolePermissions {
     /**
      * Records that clients without credentials act as a user.
      *
-     * @param roles null for full access
+     * @param roles null if the source has no security, so that every client has full access
      */
     void anonymous(SourceNode source, String user, @Nullable List<String> roles) {
         anonymous = new Anonymous(source, user, roles);
@@ -118,7 +132,7 @@ final class RolePermissions {
                     name -> new OutputNode(anonymous.source).put("name", name).put("no-password", true));
             Objects.requireNonNullElse(anonymous.roles, List.<String>of())
                     .forEach(role -> assign(anonymous.user, role));
-            config.anonymousUser(anonymous.source, anonymous.user);
+            config.anonymousUser(anonymous.source, anonymous.user, anonymous.roles == null);
         }
         users.forEach((name, user) -> {
             boolean full = anonymous != null && anonymous.roles == null && anonymous.user.equals(name);
@@ -149,7 +163,7 @@ final class RolePermissions {
                     group.at("permissions").element("virtual-host", config.virtualHost(ImportedConfig.DEFAULT_HOST));
             for (String permission : List.of("configure", "write", "read")) {
                 List<String> patterns = rules.stream().filter(rule -> grants(rule, permission, role))
-                        .flatMap(rule -> patternOf(rule, permission, role)).toList();
+                        .flatMap(rule -> Stream.of(QUEUES, TOPICS).flatMap(kind -> patternOf(rule, kind, permission, role))).toList();
                 grant.put(permission, mergeKinds(patterns));
                 if (!patterns.isEmpty()) {
                     added.add(role);
@@ -165,15 +179,22 @@ final class RolePermissions {
         return added;
     }
 
-    /** Reading a topic includes subscribing to it, for which Artemis requires a further permission. */
-    private Stream<String> patternOf(AccessRule rule, String permission, String role) {
-        if (!permission.equals("read") || !rule.roles.containsKey(SUBSCRIBE)
-                || rule.pattern.startsWith(ImportedConfig.QUEUES) || grants(rule, SUBSCRIBE, role)) {
-            return Stream.of(rule.permissionPattern());
+    /** Returns the rule's pattern for queues or for topics, without the names of the rules that override it. */
+    private Stream<String> patternOf(AccessRule rule, String kind, String permission, String role) {
+        if (!rule.covers(kind)) {
+            return Stream.empty();
+        } else if (!rule.allows(kind, permission, role)) {
+            rule.source.approximated("role " + role + " may not create a subscription, so it does not read these topics;"
+                    + " to allow that, grant read for " + TOPICS + rule.names());
+            return Stream.empty();
         }
-        rule.source.approximated("role " + role + " may not create a subscription, so it does not read these topics;"
-                + " to allow that, grant read for " + TOPICS + rule.names());
-        return rule.hasKind() ? Stream.empty() : Stream.of(QUEUES + rule.names());
+        List<String> exceptions = rules.stream()
+                .filter(other -> other.covers(kind) && other.replaces(rule) && !other.allows(kind, permission, role))
+                .map(AccessRule::names).distinct().toList();
+        return exceptions.stream().anyMatch(each -> ImportedConfig.covers(each, rule.names()))
+                ? Stream.empty()
+                : Stream.of(Stream.concat(Stream.of(kind + rule.names()), exceptions.stream())
+                        .collect(Collectors.joining(PermissionPatterns.EXCEPT)));
     }
 
     /** Replaces {@code queues:a} and {@code topics:a} with {@code a}. */
@@ -194,14 +215,6 @@ final class RolePermissions {
             rule.source.note(Kind.UNSUPPORTED,
                     refusal + "the addresses of the rule on line " + unknownRestriction.location().line());
             return false;
-        }
-        for (AccessRule other : rules) {
-            int order = ImportedConfig.bySpecificity(other.names(), rule.names());
-            if (other.overrides && (order < 0 || (order == 0 && (other.hasKind() || !rule.hasKind())))
-                    && ImportedConfig.overlap(other.names(), rule.names()) && !other.allows(permission, roles)) {
-                rule.source.note(Kind.UNSUPPORTED, refusal + other.pattern + "; grant narrower patterns");
-                return false;
-            }
         }
         return true;
     }

@@ -32,6 +32,12 @@ final class SkippedSettingReasons {
             row("name|id|brokerName|brokerId|description|metadata|tags|(rabbit|rabbitmq|product)_(version|name)"
                     + "|rabbitmq_definition_format|original_(vhost|cluster)_name|explanation", NOT_NEEDED,
                     "describes the source broker"),
+            row("(tcp_listen_options|num_acceptors|log|raft|quorum_queue|classic_queue)\\..*|collect_statistics.*|queue_index_.*",
+                    NOT_NEEDED, "tunes the process or the storage of the source broker"),
+            row("vm_memory_.*|total_memory_.*", UNSUPPORTED, "set the heap size and limits.message-memory"),
+            row("cluster_(formation\\..*|partition_handling.*)", UNSUPPORTED, "list the nodes in cluster.nodes"),
+            row("auth_(backends|ldap|oauth2)\\..*", UNSUPPORTED, "configure the section ldap or oauth2"),
+            row("(management\\.)?load_definitions|definitions\\..*", UNSUPPORTED, "pass the definitions file as another argument"),
             row("DOCTYPE", UNSUPPORTED, "the DTD is not read, so its entities and default values are missing"),
             row("default_queue_type", NOT_NEEDED, "imported queues keep their type; others are classic by default"),
             row("federation-upstream(-set)?", UNSUPPORTED, "no imported upstream and declared name match the policy"),

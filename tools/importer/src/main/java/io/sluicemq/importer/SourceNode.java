@@ -326,7 +326,10 @@ final class SourceNode {
 
     /** Adds the notes of this tree, and one for each outermost node that was not read. */
     void report(List<ImportNote> report) {
-        report.addAll(notes);
+        if (value != null && children.isEmpty() && SourceDefaults.isDefault(name, value)) {
+return;
+}
+report.addAll(notes);
         if (closed) {
             return;
         }

@@ -19,10 +19,12 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.xml.XMLConstants;
 import javax.xml.parsers.ParserConfigurationException;
@@ -47,13 +49,16 @@ final class SourceParser {
         XML,
         JSON,
         JAAS,
-        PROPERTIES
+/** The format of rabbitmq.conf. */
+SYSCTL,
+PROPERTIES
     }
 
     /** A parsed file. The children of {@code root} are its top-level elements, members or properties. */
     record SourceFile(Path path, Format format, SourceNode root) {}
 
     private static final int MAX_FILE_BYTES = 64 << 20;
+    private static final Pattern SYSCTL_LINE = Pattern.compile("\\s*(\\w[^\\s=]*)\\s*=\\s*(?:'(.*)'\\s*|([^#]*))(?:#.*)?");
     private static final int MAX_INCLUDES = 1000;
     private static final String WRAPPER = "sluicemq-fragment";
 
@@ -76,15 +81,20 @@ final class SourceParser {
                 : start.startsWith("{")
                         ? Format.JSON
                         : !start.startsWith("<") && start.contains("LoginModule") ? Format.JAAS : Format.XML;
+        if (format == Format.XML && !start.isEmpty() && start.lines().filter(SourceParser::hasSetting).limit(1)
+                .allMatch(SYSCTL_LINE.asMatchPredicate())) {
+            format = Format.SYSCTL;
+        }
         if (format == Format.XML && !start.startsWith("<")) {
             parser.error(1,
-                    start.isEmpty() ? "the file is empty" : "expected XML, a JSON object or a .properties file");
+                    start.isEmpty() ? "the file is empty" : "expected XML, a JSON object or a .properties or rabbitmq.conf file");
         }
         SourceNode root =
                 SourceNode.document(file.toString(), format == Format.XML || format == Format.JAAS ? properties : null);
         switch (format) {
             case PROPERTIES -> parser.properties(bytes, root);
-            case JSON -> parser.json(bytes, root);
+            case SYSCTL -> parser.sysctl(bytes, root);
+case JSON -> parser.json(bytes, root);
             case JAAS -> parser.jaas(bytes, root);
             case XML -> parser.xml(bytes, root);
         }
@@ -168,6 +178,25 @@ final class SourceParser {
             }
             parsed.forEach((key, value) -> root.add(key.toString(), location, value));
         }
+    }
+
+    private static boolean hasSetting(String line) {
+        return !line.isBlank() && !line.strip().startsWith("#");
+    }
+
+    /** As in RabbitMQ, the last value of a key applies. */
+    private void sysctl(byte[] bytes, SourceNode root) {
+        List<String> lines = new String(bytes, UTF_8).replace("\uFEFF", "").lines().toList();
+        Map<String, Map.Entry<ConfigLocation, String>> settings = new LinkedHashMap<>();
+        for (int i = 0; i < lines.size(); i++) {
+            Matcher setting = SYSCTL_LINE.matcher(lines.get(i));
+            if (setting.matches()) {
+                settings.put(setting.group(1), Map.entry(line(i + 1), setting.group(2) == null ? setting.group(3).strip() : setting.group(2)));
+            } else if (hasSetting(lines.get(i))) {
+                error(i + 1, "expected KEY = VALUE");
+            }
+        }
+        settings.forEach((key, value) -> root.add(key, value.getKey(), value.getValue()));
     }
 
     /** Reads entries of the form {@code DOMAIN { CLASS FLAG OPTION=VALUE ...; ... };}. */

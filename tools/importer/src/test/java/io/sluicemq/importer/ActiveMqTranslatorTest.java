@@ -33,8 +33,8 @@ class ActiveMqTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 listeners:
-                  openwire: {host: 0.0.0.0, port: 61616, anonymous-user: anonymous}
-                  stomp: {host: 0.0.0.0, port: 61613, anonymous-user: anonymous}
+                  openwire: {host: 0.0.0.0, port: 61616, anonymous-user: anonymous, ignore-credentials: true}
+                  stomp: {host: 0.0.0.0, port: 61613, anonymous-user: anonymous, ignore-credentials: true}
                 users: [{name: anonymous, no-password: true}]
                 limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}
@@ -127,7 +127,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
                   - {match: jms.queue.#, max-size-bytes: 1MiB, address-full-policy: fail}
                   - {match: jms.queue.orders, dead-letter-address: DLQ.orders, max-size-bytes: none, address-full-policy: page}
                   - {match: jms.topic.news.*, max-delivery-attempts: 5, redelivery-delay: 1s, redelivery-delay-multiplier: 2.0,
-                     max-redelivery-delay: 365d, dead-letter-address: ActiveMQ.DLQ}
+                     max-redelivery-delay: 365d, redeliver-poison-messages: true, dead-letter-address: ActiveMQ.DLQ}
                 """);
     }
 

@@ -155,7 +155,8 @@ class ArtemisTranslatorTest extends ImportFixture {
                 stomp: {bare-names: topic}
                 amqp10: {auto-create-queues: false}
                 address-settings:
-                  - {match: '#', max-size-bytes: none, dead-letter-address: DLQ, expiry-address: Expired, max-delivery-attempts: 10}
+                  - {match: '#', max-size-bytes: none, dead-letter-address: DLQ, expiry-address: Expired, max-delivery-attempts: 10,
+                     default-routing-type: multicast}
                   - {match: job, %1$s}
                 declarations:
                   - virtual-host: /
@@ -209,7 +210,7 @@ class ArtemisTranslatorTest extends ImportFixture {
     }
 
     @Test
-    void shouldNotGrantAPatternThatAMoreSpecificRuleRestricts() throws IOException {
+    void shouldExceptTheNamesThatAMoreSpecificRuleRestricts() throws IOException {
         convert("broker.xml", """
                 <security-setting match="#"><permission type="send" roles="staff,admins"/></security-setting>
                 <security-setting match="payroll.#"><permission type="send" roles="admins"/></security-setting>
@@ -220,11 +221,12 @@ class ArtemisTranslatorTest extends ImportFixture {
         assertOutput("""
                 users:
                   - {name: ann, password: a, groups: [admins]}
-                  - {name: bob, password: b, groups: []}
-                groups: [{name: admins, permissions: [{virtual-host: /, configure: [], write: ['#', payroll.#], read: []}]}]
+                  - {name: bob, password: b, groups: [staff]}
+                groups:
+                  - {name: admins, permissions: [{virtual-host: /, configure: [], write: ['#', payroll.#], read: []}]}
+                  - {name: staff, permissions: [{virtual-host: /, configure: [], write: ['# except payroll.#'], read: []}]}
                 """);
-        assertReported("broker.xml:1: unsupported: security-setting[#]: role staff does not get write permission",
-                "artemis-users.properties:3: unsupported: eve: the password is hashed");
+        assertReported("artemis-users.properties:3: unsupported: eve: the password is hashed");
 
         convert("broker.xml", """
                 <security-setting match="#"><permission type="send" roles="staff"/></security-setting>
@@ -300,7 +302,7 @@ class ArtemisTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 address-settings:
-                  - {match: "#", dead-letter-address: DLA, max-delivery-attempts: 10}
+                  - {match: "#", dead-letter-address: DLA, max-delivery-attempts: 10, default-routing-type: multicast}
                   - {match: prices.#, dead-letter-address: "DLQ.{name}.failed", default-non-destructive: true,
                      default-last-value-key: _AMQ_LVQ_NAME}
                 """);
@@ -332,5 +334,37 @@ class ArtemisTranslatorTest extends ImportFixture {
         assertOutput("users: [{name: anonymous, no-password: true}]");
         assertReported("broker.xml:2: unsupported: acceptor[tls]: commented out: listeners.tls.tls.certificate");
         assertThat(result.yaml()).contains("certificate: /a.p12", "store-password: p", "anonymous-user: anonymous");
+    }
+
+    @Test
+    void shouldTakeAPrefixLiterallyInArtemis2() throws IOException {
+        convert("broker.xml", """
+                <core>
+                  <address-setting match="jms.queue.X"><max-size-bytes>1</max-size-bytes></address-setting>
+                  <security-setting match="jms.#"><permission type="send" roles="all"/></security-setting>
+                  <divert name="d"><address>jms.queue.X</address><forwarding-address>Y</forwarding-address></divert>
+                  <address-setting match="Y"><max-size-bytes>2</max-size-bytes></address-setting>
+                </core>
+                """);
+        assertOutput("address-settings: [{match: Y, max-size-bytes: 2}]");
+        assertReported("broker.xml:2: unsupported", "broker.xml:3: unsupported", "broker.xml:4: unsupported");
+
+        convert("broker.xml", """
+                <core>
+                  <address-setting match="jms.topic.X"><max-size-bytes>1</max-size-bytes></address-setting>
+                  <address name="jms.topic.X"/>
+                </core>
+                """);
+        assertThat(result.yaml()).contains("match: jms.topic.X");
+    }
+
+    @Test
+    void shouldNotReportASettingAtItsDefault() throws IOException {
+        convert("broker.xml", """
+                <address-setting match="a"><expiry-delay>-1</expiry-delay><page-limit-messages>-1</page-limit-messages></address-setting>
+                <address-setting match="b"><expiry-delay>5</expiry-delay><config-delete-queues>OFF</config-delete-queues></address-setting>
+                """);
+
+        assertThat(result.notes()).extracting(ImportNote::setting).containsExactly("address-setting[b]/expiry-delay");
     }
 }

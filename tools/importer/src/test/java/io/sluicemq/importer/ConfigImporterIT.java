@@ -49,7 +49,7 @@ class ConfigImporterIT extends ImportFixture {
             <core/>~<core>~<a b=c/></core>                               | f:3: error: invalid XML
             <core/>~text                                                 | f:2: error: invalid XML
             ``                                                           | f:1: error: the file is empty
-            listeners.tcp.default = 5672                                 | f:1: error: expected XML, a JSON object or
+            [{rabbit, [{heartbeat, 5}]}]                                 | f:1: error: expected XML, a JSON object or
             <?xml version="1.0" encoding="x"?><core/>                    | f:1: error: invalid XML: unknown encoding x
             {"vhosts": [~{"name": ""}]}                                  | f:2: error: vhosts[]/name: expected a name
             <addresses>~<address name=""/></addresses>                   | f:2: error: address[]/name: expected a name

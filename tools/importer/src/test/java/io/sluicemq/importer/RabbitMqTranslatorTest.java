@@ -129,4 +129,49 @@ class RabbitMqTranslatorTest extends ImportFixture {
         assertThat(ResourceNamePattern.of("regex:" + RabbitMqTranslator.re2(regex)).matches(name))
                 .isEqualTo(Pattern.compile(regex).matcher(name).find());
     }
+
+    @Test
+    void shouldReportADroppedShovelFirst() throws IOException {
+        convert("d.json", """
+                {"users": [{"name": "guest", "password": "guest"}],
+                 "queues": [{"name": "q", "type": "quorum"}, {"name": "s", "type": "stream"}],
+                 "parameters": [{"component": "shovel", "name": "lost", "value": {"src-exchange": "x"}}]}
+                """);
+
+        assertThat(result.notes()).extracting(ImportNote::setting).startsWith("parameters[lost]", "queues[s]", "queues[q]");
+    }
+
+    @Test
+    void shouldImportRabbitMqConf() throws IOException {
+        convert("rabbitmq.conf", """
+                # production
+                listeners.tcp.local = 127.0.0.1:5673
+                listeners.ssl.default = 5671
+                mqtt.listeners.tcp.1 = 1883
+                heartbeat = 10
+                heartbeat = 30 # the last value applies
+                disk_free_limit.absolute = 2GB
+                consumer_timeout = 3600000
+                default_user = ann
+                default_pass = 'se#cret'
+                loopback_users.ann = true
+                cluster_partition_handling = ignore
+                vm_memory_high_watermark.relative = 0.7
+                """);
+
+        assertOutput("""
+                listeners: {tcp-local: {host: 127.0.0.1, port: 5673}, mqtt-tcp-1: {host: 0.0.0.0, port: 1883}}
+                users:
+                  - {name: ann, password: 'se#cret', role: administrator, loopback-only: true,
+                     permissions: [{virtual-host: /, configure: %1$s, write: %1$s, read: %1$s}]}
+                limits: {heartbeat: 30s}
+                storage: {disk-free-limit: 2000000000}
+                address-settings: [{match: '#', consumer-timeout: 1h}]
+                """.formatted("['rabbitmq-regex:.*']"));
+        assertThat(result.notes()).extracting(ImportNote::setting)
+                .containsExactly("listeners.ssl.default", "vm_memory_high_watermark.relative");
+
+        convert("rabbitmq.conf", "heartbeat = 1\nheartbeat");
+        assertFailed("rabbitmq.conf:2: error: expected KEY = VALUE");
+    }
 }

@@ -49,7 +49,9 @@ public final class AckHandler {
         boolean circulates = requested.removalReason() instanceof RemovalReason reason
                 && queue.dequeue.deadLetterReason(entry, reason) == DeadLetterEvent.Reason.POISONED
                 && queue.name().equals(QueueOptions.POISON_QUEUE);
-        Outcome outcome = circulates ? Outcome.RETURNED_ELSEWHERE : requested;
+        boolean retries = requested == Outcome.POISONED && queue.options().redelivery().includesPoison()
+                && (!queue.options().hasDeliveryLimit() || entry.deliveryCount < queue.options().deliveryLimit());
+        Outcome outcome = retries ? Outcome.REQUEUED : circulates ? Outcome.RETURNED_ELSEWHERE : requested;
         RemovalReason removal = outcome.removalReason();
         QueueConsumer consumer = entry.assignedConsumer();
         consumer.onSettled(entry.message.sizeBytes());

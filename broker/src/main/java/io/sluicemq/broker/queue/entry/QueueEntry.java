@@ -303,6 +303,13 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
+    public long poisonRedeliveryDelayMillis() {
+        return deliveryCount > 0 && queue.options().redelivery().includesPoison()
+                ? queue.options().redelivery().delayMillis(deliveryCount)
+                : -1;
+    }
+
+    @Override
     public boolean hasRedeliveryPolicy() {
         return isUnsettledCopy() || queue.options().hasDeliveryLimit() || queue.options().redelivery().isEnabled();
     }

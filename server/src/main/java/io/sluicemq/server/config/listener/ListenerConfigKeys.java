@@ -102,6 +102,12 @@ public final class ListenerConfigKeys {
                     + " they are refused.")
             .example("ann");
 
+    public static final Option<Boolean> IGNORE_CREDENTIALS = Option.of(
+            "ignore-credentials",
+            OptionType.BOOLEAN,
+            "Accept any credentials, and serve every client as the `anonymous-user`. The broker warns at startup.")
+            .defaultsTo(false);
+
     public static final Option<List<String>> SASL_MECHANISMS = Option.of(
             "sasl-mechanisms",
             OptionType.listOf(OptionType.oneOf(
@@ -125,7 +131,7 @@ public final class ListenerConfigKeys {
             "Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.",
             NameOptionType.NAME,
             new ConfigSection("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, LISTENER_TLS,
-                    ANONYMOUS_USER, SASL_MECHANISMS, TRUSTED_PROXIES));
+                    ANONYMOUS_USER, IGNORE_CREDENTIALS, SASL_MECHANISMS, TRUSTED_PROXIES));
 
     private ListenerConfigKeys() {}
 }

@@ -24,10 +24,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
 import javax.naming.InitialContext;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.artemis.jms.client.ActiveMQJMSConnectionFactory;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.apache.qpid.protonj2.client.Client;
+import org.apache.qpid.protonj2.client.ConnectionOptions;
+import org.apache.qpid.protonj2.client.Message;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -295,5 +299,42 @@ class ImportedConfigurationTest extends LinkedBrokers {
         ConnectionFactory withoutPermissions = new ConnectionFactory();
         withoutPermissions.setUri("amqp://nobody:secret@127.0.0.1:" + node.port());
         assertThatThrownBy(withoutPermissions::newConnection).rootCause().hasMessageContaining("530");
+    }
+
+    @Test
+    void shouldAcceptAnyCredentialsAndMulticastLikeAnOpenArtemis() throws Exception {
+        Node node = start("a", imported("<configuration><core><security-enabled>false</security-enabled></core></configuration>"));
+        String server = "://127.0.0.1:" + node.port();
+        closing(CoreClient.ARTEMIS.connect(node.port(), "any", "thing", Map.of())).start();
+        closing(new ActiveMQConnectionFactory("tcp" + server).createConnection("any", "")).start();
+        var connection = closing(Client.create()).connect("127.0.0.1", node.port(), new ConnectionOptions().user("any").password("thing"));
+        var first = connection.openReceiver("new").openFuture().get();
+        var second = connection.openReceiver("new").openFuture().get();
+
+        connection.openSender("new").send(Message.create("to all")).awaitAccepted();
+
+        assertThat(first.receive(30, TimeUnit.SECONDS)).isNotNull();
+        assertThat(second.receive(30, TimeUnit.SECONDS)).isNotNull();
+    }
+
+    @Test
+    void shouldRetryLikeTheRedeliveryPluginOfActiveMq() throws Exception {
+        Node node = start("a", imported("""
+                <redeliveryPlugin><redeliveryPolicy queue="q" maximumRedeliveries="2" initialRedeliveryDelay="10"/></redeliveryPlugin>
+                """));
+        Connection connection = closing(new ActiveMQConnectionFactory(
+                "tcp://127.0.0.1:" + node.port() + "?jms.redeliveryPolicy.maximumRedeliveries=0").createConnection("guest", "guest"));
+        connection.start();
+        Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+        session.createProducer(session.createQueue("q")).send(session.createTextMessage("fails"));
+        session.commit();
+        MessageConsumer consumer = session.createConsumer(session.createQueue("q"));
+
+        for (int attempt = 1; attempt <= 3; attempt++) {
+            assertThat(consumer.receive(30_000).getIntProperty("JMSXDeliveryCount")).isEqualTo(attempt);
+            session.rollback();
+        }
+
+        assertThat(session.createConsumer(session.createQueue("ActiveMQ.DLQ")).receive(30_000)).isNotNull();
     }
 }

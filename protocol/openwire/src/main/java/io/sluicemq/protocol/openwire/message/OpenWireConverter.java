@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.openwire.message;
 
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
@@ -66,6 +67,18 @@ public final class OpenWireConverter {
             header = header.withProperties(withHistory(header.properties(), message.deaths(), header.expiration()));
         }
         return new ForeignMessageCache.Converted<>(header, new Body.Data(message.bodyPrefix()));
+    }
+
+    /** Without this property, the client rejects a message above its own redelivery limit before the application sees it. */
+    public static ForeignMessageCache.Converted<OpenWireHeader> withRedeliveryDelay(
+            ForeignMessageCache.Converted<OpenWireHeader> content, Delivery delivery) {
+        long millis = delivery.origin().poisonRedeliveryDelayMillis();
+        if (millis < 0) {
+            return content;
+        }
+        Map<String, @Nullable Object> properties = content.header().properties();
+        properties.put("redeliveryDelay", millis);
+        return new ForeignMessageCache.Converted<>(content.header().withProperties(properties), content.body());
     }
 
     private static Map<String, @Nullable Object> withHistory(

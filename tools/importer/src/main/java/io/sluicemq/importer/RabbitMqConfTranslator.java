@@ -1,0 +1,125 @@
+package io.sluicemq.importer;
+
+import io.sluicemq.api.users.PermissionPatterns;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Translates rabbitmq.conf. It runs after the definitions, whose users it may restrict. */
+final class RabbitMqConfTranslator {
+
+    private static final Pattern LISTENER = Pattern.compile("((mqtt|stomp)\\.)?listeners\\.(tcp|ssl)(\\..+)?");
+    private static final Pattern ADDRESS = Pattern.compile("(?:(.+):)?(\\d{1,5})");
+    private static final Pattern DECIMAL_SIZE = Pattern.compile("(?i)(\\d{1,6})([kmgt])b");
+    private static final String LOOPBACK_USERS = "loopback_users";
+    private static final String ALL_INTERFACES = "0.0.0.0";
+
+    private static final List<SettingMapping> BROKER = List.of(
+            SettingMapping.of("heartbeat", "limits.heartbeat", node -> node.number() + "s"),
+            SettingMapping.of("frame_max", "limits.frame-max", SettingMapping::size),
+            SettingMapping.of("channel_max", "limits.channel-max", node -> node.number() == 0 ? 65_535 : node.number()),
+            SettingMapping.of("max_message_size", "limits.max-message-size", SettingMapping::size),
+            SettingMapping.of("handshake_timeout", "limits.handshake-timeout", SettingMapping::millis),
+            SettingMapping.of("connection_max", "limits.max-connections",
+                    node -> node.text().equals("infinity") ? null : SettingMapping.count(node))
+                    .but("the limit applies to each listener"),
+            SettingMapping.of("disk_free_limit.absolute", "storage.disk-free-limit", RabbitMqConfTranslator::size),
+            SettingMapping.of("management.tcp.port", "http.port", SourceNode::port),
+            SettingMapping.of("management.tcp.ip", "http.host", SourceNode::text),
+            SettingMapping.of("mqtt.max_session_expiry_interval_seconds", "mqtt.max-session-expiry",
+                    node -> node.text().equals("infinity") ? null : node.number() + "s"));
+
+    private final ImportedConfig config;
+    private final SourceNode file;
+
+    RabbitMqConfTranslator(ImportedConfig config, SourceNode file) {
+        this.config = config;
+        this.file = file;
+    }
+
+    void translate() {
+        SettingMapping.apply(BROKER, file, config.root);
+        file.each("consumer_timeout", node -> config.addressSettings("#").option("consumer-timeout", SettingMapping.millis(node), node));
+        List<SourceNode> listeners = file.peek().stream().filter(node -> LISTENER.matcher(node.name()).matches()).toList();
+        listeners.forEach(node -> node.translate(this::listener));
+        if (!listeners.isEmpty() && listeners.stream().noneMatch(node -> node.name().startsWith("listeners.tcp"))) {
+            // RabbitMQ keeps its default listener beside the others.
+            config.listener(listeners.getFirst(), "amqp", ALL_INTERFACES, 5672, null);
+        }
+        file.find("default_user", "default_pass", "default_vhost").ifPresent(node -> node.translate(this::defaultUser));
+        file.peek().stream().filter(node -> node.name().startsWith(LOOPBACK_USERS))
+                .forEach(node -> node.translate(this::loopbackUser));
+    }
+
+    /** RabbitMQ counts {@code MB} in powers of 1,000, and {@code M} and {@code MiB} in powers of 1,024. */
+    private static @Nullable Object size(SourceNode node) {
+        Matcher size = DECIMAL_SIZE.matcher(node.text());
+        return size.matches()
+                ? Long.valueOf(size.group(1) + "000".repeat(1 + "kmgt".indexOf(size.group(2).toLowerCase(Locale.ROOT))))
+                : SettingMapping.size(node);
+    }
+
+    private void listener(SourceNode node) {
+        if (node.text().equals(SettingMapping.NONE)) {
+            return;
+        }
+        Matcher address = ADDRESS.matcher(node.text());
+        if (!address.matches()) {
+            throw node.invalid("a port, or an address and a port");
+        }
+        String name = node.name().replace("listeners.", "").replace('.', '-');
+        OutputNode listener = new OutputNode(node)
+                .put("host", Objects.requireNonNullElse(address.group(1), ALL_INTERFACES).replaceAll("[\\[\\]]", ""))
+                .put("port", Integer.parseInt(address.group(2)));
+        if (node.name().contains("listeners.ssl")) {
+            tls(listener.at("tls"));
+        }
+        if (node.name().startsWith("stomp.")) {
+            config.root.option("stomp.nack", "requeue", node);
+        }
+        config.expectUsers(node);
+        config.root.at("listeners").add(name, listener);
+    }
+
+    private void tls(OutputNode tls) {
+        tls.put("certificate", file.text("ssl_options.certfile", "server.pem"))
+                .put("key", file.findText("ssl_options.keyfile").orElse(null))
+                .put("key-password", file.findText("ssl_options.password").orElse(null));
+        boolean required = file.flag("ssl_options.fail_if_no_peer_cert", false);
+        if (file.text("ssl_options.verify", "").equals("verify_peer")) {
+            tls.put("client-ca", file.text("ssl_options.cacertfile", "clients.pem"))
+                    .put("client-auth", ImportedConfig.clientAuth(required, true));
+        }
+    }
+
+    private void defaultUser(SourceNode source) {
+        String name = file.text("default_user", "guest");
+        String password = file.text("default_pass", "guest");
+        String host = file.find("default_vhost").map(SourceNode::resourceName).orElse(ImportedConfig.DEFAULT_HOST);
+        if (!config.root.at("users").children().isEmpty()) {
+            source.skip(ImportNote.Kind.NOT_NEEDED, "the definitions contain the users");
+            return;
+        } else if (password.contains("$(") || password.startsWith("encrypted:") || name.contains("$(")) {
+            throw source.unsupported("the user or password is encrypted or comes from the environment");
+        }
+        OutputNode user = new OutputNode(source).put("name", name).put("password", password)
+                .put("loopback-only", name.equals("guest") ? true : null)
+                .put("role", file.flag("default_user_tags.administrator", true) ? "administrator" : null);
+        OutputNode grant = user.at("permissions").element("virtual-host", config.virtualHost(host));
+        for (String permission : List.of("configure", "write", "read")) {
+            String regex = RabbitMqTranslator.re2(file.text("default_permissions." + permission, ".*"));
+            grant.put(permission, regex.isEmpty() ? List.of() : List.of(PermissionPatterns.RABBITMQ + regex));
+        }
+        config.root.at("users").append(name, user);
+    }
+
+    private void loopbackUser(SourceNode node) {
+        boolean none = node.name().equals(LOOPBACK_USERS) && node.text().equals(SettingMapping.NONE);
+        config.root.at("users").find(none ? "guest" : node.name().replaceFirst("^[^.]*\\.", ""))
+                .orElseThrow(() -> node.unsupported("the user is not imported"))
+                .put("loopback-only", !none && node.flag());
+    }
+}
