@@ -8,6 +8,7 @@ import java.util.Map;
 import org.apache.qpid.server.SystemLauncher;
 import org.apache.qpid.server.SystemLauncherListener;
 import org.apache.qpid.server.model.Broker;
+import org.apache.qpid.server.model.Exchange;
 import org.apache.qpid.server.model.Queue;
 import org.apache.qpid.server.model.SystemConfig;
 import org.apache.qpid.server.model.VirtualHostNode;
@@ -99,5 +100,12 @@ final class BrokerJPeer implements PeerBroker {
     @Override
     public void stop() {
         launcher.shutdown();
+    }
+
+    @Override
+    public void bind(String queue, String exchange, String type, String key) {
+        VirtualHostNode<?> node = broker.findDefautVirtualHostNode();
+        Exchange<?> created = node.getVirtualHost().createChild(Exchange.class, Map.of("name", exchange, "type", type));
+        created.bind(queue, key, Map.of(), false);
     }
 }

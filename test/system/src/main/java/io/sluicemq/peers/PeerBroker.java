@@ -23,6 +23,11 @@ interface PeerBroker {
     /** Creates a queue unless {@link #createsQueues} is true. */
     default void declare(String queue) throws Exception {}
 
+    /** Declares an exchange and binds a queue to it. Only the brokers that create no queues have exchanges. */
+    default void bind(String queue, String exchange, String type, String key) throws Exception {
+        throw new UnsupportedOperationException("the broker has no exchanges");
+    }
+
     default boolean appliesSelectors() {
         return true;
     }

@@ -215,14 +215,9 @@ final class PeerScenarios {
         String key = "eu.orders";
         peer.declare(name + "-queue");
         ConnectionFactory factory = new ConnectionFactory();
-        factory.setUri("amqp://127.0.0.1:" + peer.port());
-        factory.setVirtualHost(peer.virtualHost());
-        try (Connection remote = factory.newConnection();
-                BridgedBroker link = new BridgedBroker(peer, "bridges", "guest", "topics: [" + name + "], forward: always")) {
-            remote.createChannel().exchangeDeclare(name, type);
-            remote.createChannel().queueBind(name + "-queue", name, key);
+        peer.bind(name + "-queue", name, type, key);
+try (BridgedBroker link = new BridgedBroker(peer, "bridges", "guest", "topics: [" + name + "], forward: always")) {
             factory.setUri(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
-            factory.setVirtualHost("/");
             try (Connection local = factory.newConnection()) {
                 var channel = local.createChannel();
                 channel.exchangeDeclare(name, type);

@@ -128,4 +128,13 @@ final class RabbitMqPeer implements PeerBroker {
             }
         }
     }
+
+    @Override
+    public void bind(String queue, String exchange, String type, String key) throws Exception {
+        try (Connection connection = factory.newConnection()) {
+            var channel = connection.createChannel();
+            channel.exchangeDeclare(exchange, type);
+            channel.queueBind(queue, exchange, key);
+        }
+    }
 }
