@@ -110,7 +110,6 @@
     <dependency>
       <groupId>com.rabbitmq</groupId>
       <artifactId>amqp-client</artifactId>
-      <scope>test</scope>
     </dependency>
   </dependencies>
   <build>

@@ -2,6 +2,7 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.bridge.SaslClientExchange;
@@ -10,6 +11,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The services that bridges and federations use.
@@ -18,6 +20,7 @@ import java.util.List;
  * @param formats the formats of the messages that a SluiceMQ peer may send
  * @param jitterSeed makes retry intervals reproducible
  * @param absentPeerTimeout how long topic messages are collected for a disconnected peer; zero for no limit
+ * @param amqp091 null if no entry uses that protocol
  */
 public record BridgeEnvironment(
         BridgeBroker broker,
@@ -29,4 +32,5 @@ public record BridgeEnvironment(
         SaslClientExchange.Factory sasl,
         List<MessageFormat> formats,
         long jitterSeed,
-        Duration absentPeerTimeout) {}
+        Duration absentPeerTimeout,
+@Nullable Amqp091LinkClient amqp091) {}

@@ -48,7 +48,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private int urlIndex;
     private String hostname = "";
     private PeerDialect dialect = PeerDialect.GENERIC;
-    private @Nullable TransportConnection transport;
+    private @Nullable Runnable abort;
     private @Nullable BridgedPeer peer;
     private boolean open;
     private boolean stopped;
@@ -105,12 +105,20 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     private void connect() {
+        if (config.peer().amqp091()) {
+            hostname = hostnameFor(PeerDialect.RABBITMQ);
+            peer = new BridgedPeer(engine, entry, loop, url().toString(), user, this);
+            Amqp091PeerConnection connection = new Amqp091PeerConnection(peer, config, user);
+            abort = () -> connection.close(null);
+            connection.open(url());
+            return;
+        }
         engine.environment().connector().connect(url(), config.peer().tls(), loop, this);
     }
 
     @Override
     public ProtocolEngine onConnected(TransportConnection connected) {
-        transport = connected;
+        abort = connected::abort;
         hostname = hostnameFor(dialect);
         peer = new BridgedPeer(engine, entry, loop, url().toString(), user, this);
         OutboundLogin login = new OutboundLogin(
@@ -155,7 +163,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             }
         }
         peer = null;
-        transport = null;
+        abort = null;
         open = false;
         dialect = closed.dialect();
         if (!stopped && dialect == PeerDialect.BROKER_J && !hostname.equals(hostnameFor(dialect))) {
@@ -211,8 +219,8 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         if (open && peer != null) {
             return peer.stop(removed);
         }
-        if (transport != null) {
-            transport.abort();
+        if (abort != null) {
+abort.run();
         }
         return CompletableFuture.completedFuture(null);
     }

@@ -97,8 +97,8 @@ final class TopicRoutes {
         if (WildcardPattern.hasWildcardCharacter(pattern)) {
             return "a wildcard in 'topics' needs a SluiceMQ peer; list each topic by name";
         }
-        return !route.isOutgoing() && route.peer().dialect() == PeerDialect.RABBITMQ
-                ? "RabbitMQ has no topic subscriptions over AMQP 1.0; bind a queue there and list it in 'queues'"
+        return !route.isOutgoing() && route.peer().dialect() == PeerDialect.RABBITMQ && !(route.peer().connection() instanceof Amqp091PeerConnection)
+                ? "RabbitMQ has no topic subscriptions over AMQP 1.0; set 'protocol: amqp-0-9-1'"
                 : null;
     }
 }

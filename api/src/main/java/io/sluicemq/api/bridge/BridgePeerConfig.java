@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param virtualHost the remote virtual host; null for the peer's default
  * @param addressTemplate the remote address, in which {@code {name}} stands for the local name; null to follow the
  *     conventions of the peer's product
+ * @param amqp091 whether the link speaks AMQP 0-9-1 instead of AMQP 1.0
  */
 public record BridgePeerConfig(
         List<BridgeUrl> urls,
@@ -21,7 +22,14 @@ public record BridgePeerConfig(
         BridgeTlsConfig tls,
         @Nullable String virtualHost,
         @Nullable String addressTemplate,
-        Duration maxRetryInterval) {
+        Duration maxRetryInterval,
+        boolean amqp091) {
+
+    /** Creates the settings of a link that speaks AMQP 1.0. */
+    public BridgePeerConfig(List<BridgeUrl> urls, @Nullable String user, @Nullable String password, BridgeTlsConfig tls,
+            @Nullable String virtualHost, @Nullable String addressTemplate, Duration maxRetryInterval) {
+        this(urls, user, password, tls, virtualHost, addressTemplate, maxRetryInterval, false);
+    }
 
     public BridgePeerConfig {
         urls = List.copyOf(urls);

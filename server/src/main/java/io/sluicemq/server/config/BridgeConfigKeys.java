@@ -134,6 +134,14 @@ final class BridgeConfigKeys {
             "Virtual host on the other broker. If unset, that broker's default.")
             .example("/");
 
+    static final String AMQP_091 = "amqp-0-9-1";
+
+    static final Option<String> PROTOCOL = Option.of(
+            "protocol",
+            OptionType.oneOf(List.of("amqp-1-0", AMQP_091)),
+            "Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](../guides/links.md#links-over-amqp-0-9-1).")
+            .defaultsTo("amqp-1-0");
+
     static final Option<String> REMOTE_ADDRESS = Option.of(
             "remote-address",
             NameOptionType.NAME,
@@ -196,7 +204,7 @@ final class BridgeConfigKeys {
         List<ConfigEntry> entries =
                 new ArrayList<>(List.of(NAME, URLS, USER, PASSWORD, PASSWORD_FILE, QUEUES, TOPICS, EXCLUDE));
         entries.addAll(List.of(specific));
-        entries.addAll(List.of(PREFETCH, DUPLEX, MAX_HOPS, VIRTUAL_HOST, REMOTE_VIRTUAL_HOST, REMOTE_ADDRESS,
+        entries.addAll(List.of(PROTOCOL, PREFETCH, DUPLEX, MAX_HOPS, VIRTUAL_HOST, REMOTE_VIRTUAL_HOST, REMOTE_ADDRESS,
                 MAX_RETRY_INTERVAL, IN_DOUBT_TIMEOUT, TLS));
         return new ConfigSectionList(key, doc, NAME, new ConfigSection("LINK", "One connection to a broker.", entries));
     }

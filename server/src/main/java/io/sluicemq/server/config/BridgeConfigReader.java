@@ -103,7 +103,16 @@ public final class BridgeConfigReader {
                     "combines duplex with forward: always, so both brokers would give their messages away:"
                             + " expected forward: on-demand for queues");
         }
+        if (isAmqp091() && (policy.duplex() || policy.mode() == BridgePolicy.Mode.BRIDGE_ON_DEMAND
+                || policy.dispatchType() != BridgePolicy.DispatchType.ALWAYS_SYNC)) {
+            report(BridgeConfigKeys.PROTOCOL, "uses amqp-0-9-1: expected no duplex and, for a bridge, forward: always"
+                    + " with remote-dispatch-type: always-sync");
+        }
         return policy;
+    }
+
+    private boolean isAmqp091() {
+        return entry.get(BridgeConfigKeys.PROTOCOL).equals(BridgeConfigKeys.AMQP_091);
     }
 
     private BridgePolicy.Mode mode() {
@@ -140,7 +149,8 @@ public final class BridgeConfigReader {
                 tls(entry.section(BridgeConfigKeys.TLS)),
                 entry.find(BridgeConfigKeys.REMOTE_VIRTUAL_HOST).orElse(null),
                 address,
-                entry.get(BridgeConfigKeys.MAX_RETRY_INTERVAL));
+                entry.get(BridgeConfigKeys.MAX_RETRY_INTERVAL),
+isAmqp091());
     }
 
     private @Nullable String password() {

@@ -10,6 +10,11 @@ interface PeerBroker {
 
     int port();
 
+    /** Returns the key {@code protocol} of the links to this broker. */
+    default String protocol() {
+        return "amqp-1-0";
+    }
+
     /** Returns the name of the default virtual host. */
     default String virtualHost() {
         return "/";

@@ -71,6 +71,11 @@ final class PeerScenarios {
         }
         all.put("on-demand is refused", () -> refused("guest", "on-demand", "forward"));
         all.put("wrong password", () -> refused("hunter2", "always", "login"));
+        if (peer.protocol().equals("amqp-0-9-1")) {
+            // The configuration reader refuses these entries.
+            List.of("bridge, always-async", "bridge, auto", "on-demand is refused").forEach(all::remove);
+            all.put("federation of a topic", this::federateTopic);
+        }
         return all;
     }
 

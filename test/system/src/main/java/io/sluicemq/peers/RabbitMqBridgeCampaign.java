@@ -21,7 +21,10 @@ public final class RabbitMqBridgeCampaign implements Callable<Integer> {
     @Option(names = "--queue-type", paramLabel = "TYPE", description = "classic or quorum.")
     private String queueType = "classic";
 
-    public static void main(String[] arguments) {
+    @Option(names = "--protocol", paramLabel = "NAME", description = "amqp-1-0 or amqp-0-9-1.")
+private String protocol = "amqp-1-0";
+
+public static void main(String[] arguments) {
         System.exit(new CommandLine(new RabbitMqBridgeCampaign()).execute(arguments));
     }
 
@@ -30,7 +33,7 @@ public final class RabbitMqBridgeCampaign implements Callable<Integer> {
         if (!Files.exists(prefix) && !install()) {
             return 2;
         }
-        RabbitMqPeer peer = new RabbitMqPeer(queueType);
+        RabbitMqPeer peer = new RabbitMqPeer(queueType, protocol);
         int failures = 0;
         try {
             System.out.println(

@@ -27,9 +27,11 @@ final class RabbitMqPeer implements PeerBroker {
     private final List<Process> processes = new ArrayList<>();
     private final ConnectionFactory factory = new ConnectionFactory();
     private final String queueType;
+private final String protocol;
 
-    RabbitMqPeer(String queueType) throws IOException {
+    RabbitMqPeer(String queueType, String protocol) throws IOException {
         this.queueType = queueType;
+this.protocol = protocol;
         factory.setHost("127.0.0.1");
         factory.setPort(port);
     }
@@ -80,6 +82,11 @@ final class RabbitMqPeer implements PeerBroker {
     }
 
     @Override
+public String protocol() {
+return protocol;
+}
+
+@Override
     public int port() {
         return port;
     }
@@ -112,6 +119,11 @@ final class RabbitMqPeer implements PeerBroker {
     }
 
     @Override
+public String topicAddress(String topic) {
+return "/exchanges/amq.topic/" + topic;
+}
+
+@Override
     public String queueAddress(String queue) {
         return "/queues/" + URLEncoder.encode(queue, StandardCharsets.UTF_8);
     }

@@ -102,6 +102,8 @@ final class RabbitMqBridgeTranslator {
                 .put("virtual-host", host.equals(ImportedConfig.DEFAULT_HOST) ? null : config.virtualHost(host))
                 .put("remote-virtual-host",
                         virtualHost(first).equals(ImportedConfig.DEFAULT_HOST) ? null : first.path());
+        boolean amqp10 = !uriKey.equals("uri") && value.text(uriKey.replace("uri", "protocol"), "").equals("amqp10");
+        link.options.put("protocol", amqp10 ? null : "amqp-0-9-1");
         SettingMapping.apply(TLS, value.all(uriKey).getFirst(), link.options);
         value.find("ack-mode").filter(mode -> !mode.oneOf("on-confirm", "on-publish", "no-ack").equals("on-confirm"))
                 .ifPresent(mode -> mode.approximated("a message is removed only after it is confirmed"));
@@ -156,12 +158,11 @@ final class RabbitMqBridgeTranslator {
 
     private static String remoteTarget(SourceNode value) {
         return value.find("dest-address").map(SourceNode::text).orElseGet(() -> {
-            if (!value.has("dest-exchange") || !value.has("dest-exchange-key")) {
-                throw value.unsupported("a link cannot keep the routing key; set dest-queue, or dest-exchange with"
-                        + " dest-exchange-key");
+            if (value.text("dest-exchange", "").isEmpty()) {
+throw value.unsupported("a link has one target; set dest-queue or dest-exchange");
             }
-            return "/exchanges/" + PercentEncoding.encode(value.get("dest-exchange").text()) + "/"
-                    + PercentEncoding.encode(value.get("dest-exchange-key").text());
+            return "/exchanges/" + PercentEncoding.encode(value.get("dest-exchange").text()) 
++ value.findText("dest-exchange-key").map(key -> "/" + PercentEncoding.encode(key)).orElse("");
         });
     }
 
@@ -184,9 +185,6 @@ final class RabbitMqBridgeTranslator {
             if (!link.queues.included.isEmpty()) {
                 value.find("queue")
                         .ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
-            }
-            if (!link.topics.included.isEmpty()) {
-                node.approximated("exchanges are federated only if the other broker is SluiceMQ");
             }
             SettingMapping.apply(UPSTREAM, value, link.options);
             link.addTo(config);

@@ -113,10 +113,11 @@ class RabbitMqTranslatorTest extends ImportFixture {
                                 definition: {queue-leader-locator: client-local}}]
                 bridges:
                   - {name: out, urls: ['amqp://b:5672', 'amqp://c:1'], queues: [other], forward: always, max-hops: 16,
-                     remote-address: /exchanges/x/a%20b}
+                     remote-address: /exchanges/x/a%20b, protocol: amqp-0-9-1}
                 federations:
-                  - {name: in, urls: ['amqp://b:5672'], queues: [near], max-hops: 16, remote-address: /queues/far}
-                  - {name: up, urls: ['amqps://a:5671'], queues: [jobs], user: u, password: p@, remote-virtual-host: v/1, max-hops: 2}
+                  - {name: in, urls: ['amqp://b:5672'], queues: [near], max-hops: 16, remote-address: /queues/far, protocol: amqp-0-9-1}
+                  - {name: up, urls: ['amqps://a:5671'], queues: [jobs], user: u, password: p@, remote-virtual-host: v/1, max-hops: 2,
+                     protocol: amqp-0-9-1}
                 """);
         assertReported("d.json:9: unsupported: parameters[once]");
     }

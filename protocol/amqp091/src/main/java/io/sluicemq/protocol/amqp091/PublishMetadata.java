@@ -43,10 +43,10 @@ record PublishMetadata(
     private static final String BCC = "BCC";
 
     /**
-     * @param user the publisher, which the user-id property must match
+     * @param user the publisher, which the user-id property must match; null if a linked broker has checked it
      * @param qpidJms whether the client is Qpid JMS, which sends the expiration as an absolute time
      */
-    static PublishMetadata of(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
+    static PublishMetadata of(BasicProperties properties, @Nullable UserPrincipal user, boolean qpidJms) {
         try {
             return read(properties, user, qpidJms);
         } catch (InvalidPropertyException e) {
@@ -56,9 +56,9 @@ record PublishMetadata(
         }
     }
 
-    private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
+    private static PublishMetadata read(BasicProperties properties, @Nullable UserPrincipal user, boolean qpidJms) {
         BasicProperties forwarded = properties;
-        if (properties.userId() instanceof String claimed && !user.maySendAs(claimed)) {
+        if (user != null && properties.userId() instanceof String claimed && !user.maySendAs(claimed)) {
             if (!qpidJms || !user.hasAssignedName()) {
                 throw new InvalidPropertyException(
                         "user_id property set to '" + claimed + "' but authenticated user was '" + user.name() + "'");

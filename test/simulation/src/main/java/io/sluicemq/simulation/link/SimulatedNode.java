@@ -105,7 +105,7 @@ final class SimulatedNode {
                 (peer, offered, loop) -> login,
                 formats,
                 random.nextLong(),
-                Duration.ZERO));
+                Duration.ZERO, null));
         if (list != null) {
             shards = new SimulatedShardNetwork(random, simulation::onActivity, engine.homeLoop(), list);
             configurePartition(list);

@@ -1,0 +1,145 @@
+package io.sluicemq.bridge;
+
+import static java.util.Objects.requireNonNull;
+
+import com.rabbitmq.client.Connection;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.bridge.Amqp091LinkClient;
+import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.OutboundLogin;
+import io.sluicemq.protocol.amqp10.peer.PeerConnection;
+import io.sluicemq.protocol.amqp10.peer.PeerLink;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import jakarta.jms.IllegalStateException;
+import java.util.ArrayDeque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.UnsignedLong;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
+
+/** Presents an AMQP 0-9-1 connection to the link engine as a connection to RabbitMQ, with a channel for each link. */
+@LoopOwned
+final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.ConnectionListener, SessionListener {
+
+    final BridgedPeer peer;
+    final Amqp091LinkClient client;
+    final Set<Amqp091PeerLink> links = new LinkedHashSet<>();
+
+    /** The senders whose next body is large. Only the first may have its body on the heap. */
+    final ArrayDeque<Amqp091PeerSender> largeSenders = new ArrayDeque<>(0);
+
+    /** RabbitMQ reveals its own limit only when a message exceeds it. */
+    long maxBodyBytes;
+
+    private final BridgeConfig config;
+    private final UserPrincipal user;
+    private Amqp091LinkClient.@Nullable Connection remote;
+    private @Nullable BrokerSession session;
+    private boolean closed;
+
+    Amqp091PeerConnection(BridgedPeer peer, BridgeConfig config, UserPrincipal user) {
+        this.peer = peer;
+        this.config = config;
+        this.user = user;
+        this.client = requireNonNull(peer.environment().amqp091());
+        this.maxBodyBytes = client.maxBodyBytes();
+    }
+
+    void open(BridgeUrl url) {
+        remote = client.connect(url, config.peer(), peer.entry().label(), peer.loop(), this);
+    }
+
+    @Override
+    public void onOpened() {
+        var spec = new Broker.SessionSpec(config.virtualHost(), user, peer.entry().label(), "AMQP 0-9-1", "SluiceMQ", this);
+        peer.environment().broker().connect(spec, peer.loop(), Callback.of(opened -> {
+            session = opened;
+            if (closed) {
+                closeSession();
+            } else {
+                peer.onSession(opened);
+                peer.onOpened(this, new Open().setProperties(Map.of(Symbol.valueOf("product"), "RabbitMQ")));
+            }
+        }, error -> close(Amqp10Error.of(error).toCondition())));
+    }
+
+    @Override
+    public void attach(Attach request, PeerLink.Handler handler) {
+        if (closed) {
+            handler.onEnded(null);
+            return;
+        }
+        Amqp091PeerLink link = handler instanceof RouteSender sender
+                ? new Amqp091PeerSender(this, sender)
+                : new Amqp091PeerReceiver(this, (RouteReceiver) handler);
+        links.add(link);
+        link.open(requireNonNull(remote).openChannel(link));
+    }
+
+    @Override
+    public void sendProperties(Map<Symbol, Object> properties) {
+        throw new IllegalStateException("only shards exchange properties");
+    }
+
+    @Override
+    public int maxFrameBytes() {
+        return 128 << 10; // RabbitMQ's default
+    }
+
+    @Override
+    public void close(@Nullable ErrorCondition error) {
+        end(error == null ? "the connection was closed" : RouteLink.describe(error), error != null);
+    }
+
+    @Override
+    public void onClosed(String reason, boolean refused) {
+        end(refused ? OutboundLogin.FAILURE_PREFIX + reason : reason, refused);
+    }
+
+    @Override
+    public void onCloseRequested(String reason) {
+        end(reason, false);
+    }
+
+    private void end(String reason, boolean refused) {
+        if (!closed) {
+            closed = true;
+            peer.onClosed(reason, refused, this::closeSession);
+            List.copyOf(links).forEach(link -> link.close(null));
+            requireNonNull(remote).close();
+        }
+    }
+
+    private void closeSession() {
+        if (session != null) {
+            session.producers().abortBlockedPublishes();
+            session.close(Callback.always(() -> {}));
+        }
+    }
+
+    // An alarm parks the messages in transit, and the peer sends no more until they are acknowledged.
+
+    @Override
+    public void onResourceAlarm(String reason) {}
+
+    @Override
+    public void onResourceAlarmCleared() {}
+}

@@ -1,0 +1,91 @@
+package io.sluicemq.bridge;
+
+import static java.util.Objects.requireNonNull;
+
+import com.rabbitmq.client.Channel;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.bridge.Amqp091LinkClient;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.peer.PeerLink;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import java.util.function.Consumer;
+import org.apache.qpid.protonj2.types.Symbol;
+import org.apache.qpid.protonj2.types.UnsignedLong;
+import org.apache.qpid.protonj2.types.messaging.Source;
+import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
+
+/** The life cycle of a link that is an AMQP 0-9-1 channel. */
+@LoopOwned
+abstract class Amqp091PeerLink implements PeerLink, Amqp091LinkClient.ChannelListener {
+
+    final Amqp091PeerConnection connection;
+    final BridgedPeer peer;
+    final QueueRoute route;
+    final Amqp091Address address;
+
+    private final RouteLink handler;
+    private Amqp091LinkClient.@Nullable Channel channel;
+
+    Amqp091PeerLink(Amqp091PeerConnection connection, RouteLink handler) {
+        this.connection = connection;
+        this.handler = handler;
+        this.peer = connection.peer;
+        this.route = handler.route;
+        this.address = Amqp091Address.parse(route.remoteAddress());
+    }
+
+    abstract void onOpened();
+
+    abstract void release();
+
+    final void open(Amqp091LinkClient.Channel opened) {
+        channel = opened;
+        if (address.queue() instanceof String queue) {
+            opened.checkQueue(queue);
+        }
+        then(this::onOpened);
+    }
+
+    final Amqp091LinkClient.Channel channel() {
+        return requireNonNull(channel);
+    }
+
+    final boolean isOpen() {
+        return connection.links.contains(this);
+    }
+
+    /** Runs a task after the channel's earlier requests, unless the link has ended by then. */
+    final void then(Runnable task) {
+        channel().then(() -> {
+            if (isOpen()) {
+                task.run();
+            }
+        });
+    }
+
+    @Override
+    public void onFailed(String reason) {
+        close(new ErrorCondition(LinkError.DETACH_FORCED, reason));
+    }
+
+    public final void onFailed(BrokerError error) {
+        close(Amqp10Error.of(error).toCondition());
+    }
+
+    @Override
+    public final void close(@Nullable ErrorCondition error) {
+        if (connection.links.remove(this)) {
+            release();
+            channel().close();
+            handler.onEnded(error);
+        }
+    }
+}

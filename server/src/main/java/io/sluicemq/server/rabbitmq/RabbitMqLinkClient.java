@@ -1,0 +1,36 @@
+package io.sluicemq.server.rabbitmq;
+
+import io.sluicemq.api.bridge.Amqp091LinkClient;
+import io.sluicemq.api.bridge.BridgePeerConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.base.Loop;
+import io.sluicemq.protocol.amqp091.Amqp091LinkCodec;
+import java.time.Duration;
+
+/**
+ * Connects AMQP 0-9-1 links through RabbitMQ's Java client.
+ *
+ * @param timeout the limit for the TCP connection, and for the handshake
+ */
+public record RabbitMqLinkClient(Duration timeout) implements Amqp091LinkClient {
+
+    private static final Codec CODEC = new Amqp091LinkCodec();
+
+    @Override
+    public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Loop loop, ConnectionListener listener) {
+        RabbitMqLinkConnection connection = new RabbitMqLinkConnection(peer, loop, listener);
+        connection.start(url, name, (int) timeout.toMillis(), maxBodyBytes());
+        return connection;
+    }
+
+    @Override
+    public Codec codec() {
+        return CODEC;
+    }
+
+    @Override
+    public int maxBodyBytes() {
+        return (int) Math.min(BodyStore.MAX_HEAP_BYTES, Runtime.getRuntime().maxMemory() / 32);
+    }
+}

@@ -1,0 +1,227 @@
+package io.sluicemq.server.rabbitmq;
+
+import static java.util.Objects.requireNonNull;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.AuthenticationFailureException;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.DefaultSaslConfig;
+import com.rabbitmq.client.Return;
+import com.rabbitmq.client.ShutdownSignalException;
+import com.rabbitmq.client.impl.ForgivingExceptionHandler;
+import io.sluicemq.api.bridge.Amqp091LinkClient;
+import io.sluicemq.api.bridge.Amqp091LinkClient.ChannelListener;
+import io.sluicemq.api.bridge.Amqp091LinkClient.Confirmation;
+import io.sluicemq.api.bridge.Amqp091LinkClient.ConnectionListener;
+import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
+import io.sluicemq.api.bridge.BridgePeerConfig;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.base.Loop;
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManagerFactory;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One connection of RabbitMQ's client. Its reader thread passes events to the event loop. Thread-safe. */
+final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
+
+    static final ThreadFactory THREADS = Thread.ofVirtual().name("sluicemq-link-", 0).factory();
+
+    private static final Logger LOG = LoggerFactory.getLogger(RabbitMqLinkConnection.class);
+    private static final int READ_AHEAD_BYTES = 1 << 20;
+    private static final int CLOSE_MILLIS = 2000;
+
+    final BridgePeerConfig peer;
+    /** The executors of the channels that have not finished closing. */
+    final Set<ExecutorService> channels = ConcurrentHashMap.newKeySet();
+
+    private final Loop loop;
+    private final ConnectionListener listener;
+    private final Semaphore readAhead = new Semaphore(READ_AHEAD_BYTES);
+    private volatile @Nullable Socket socket;
+    private volatile @Nullable Connection connection;
+    private volatile boolean closed;
+
+    RabbitMqLinkConnection(BridgePeerConfig peer, Loop loop, ConnectionListener listener) {
+        this.peer = peer;
+        this.loop = loop;
+        this.listener = listener;
+    }
+
+    void start(BridgeUrl url, String name, int timeoutMillis, int maxBodyBytes) {
+        THREADS.newThread(() -> {
+            try {
+                ConnectionFactory factory = factory(url);
+                factory.setConnectionTimeout(timeoutMillis);
+                factory.setHandshakeTimeout(timeoutMillis);
+                factory.setMaxInboundMessageBodySize(maxBodyBytes);
+                Connection opened = factory.newConnection(new SameThreadExecutor(), "SluiceMQ " + name);
+                connection = opened;
+                post(listener::onOpened);
+                opened.addShutdownListener(cause -> post(() -> listener.onClosed(describe(cause), false)));
+                if (closed) {
+                    opened.abort(CLOSE_MILLIS);
+                }
+            } catch (IOException | TimeoutException | GeneralSecurityException | RuntimeException e) {
+                boolean refused = e instanceof AuthenticationFailureException
+                        || (e.getCause() instanceof ShutdownSignalException signal && signal.getReason() != null);
+                post(() -> listener.onClosed(describe(e), refused));
+            }
+        }).start();
+    }
+
+    private ConnectionFactory factory(BridgeUrl url) throws IOException, GeneralSecurityException {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost(url.host());
+        factory.setPort(url.port());
+        factory.setVirtualHost(Objects.requireNonNullElse(peer.virtualHost(), "/"));
+        factory.setAutomaticRecoveryEnabled(false);
+        factory.setThreadFactory(THREADS);
+        factory.setExceptionHandler(new ForgivingExceptionHandler() {
+            @Override
+            protected void log(String message, Throwable cause) {
+                LOG.debug(message, cause); // the link reports the failure
+            }
+        });
+        if (peer.user() != null) {
+            factory.setUsername(peer.user());
+            factory.setPassword(peer.password());
+        } else {
+            factory.setSaslConfig(peer.tls().key() == null ? DefaultSaslConfig.ANONYMOUS : DefaultSaslConfig.EXTERNAL);
+        }
+        if (url.tls()) {
+            factory.useSslProtocol(tlsContext(peer.tls()));
+        }
+        factory.setSocketConfigurator(created -> {
+            socket = created;
+            created.setTcpNoDelay(true);
+            if (created instanceof SSLSocket secure) {
+                SSLParameters parameters = secure.getSSLParameters();
+                parameters.setEndpointIdentificationAlgorithm("HTTPS");
+                parameters.setProtocols(peer.tls().versions().toArray(String[]::new));
+                secure.setSSLParameters(parameters);
+            }
+        });
+        return factory;
+    }
+
+    private static SSLContext tlsContext(BridgeTlsConfig tls) throws IOException, GeneralSecurityException {
+        KeyStore trusted = emptyStore();
+        for (X509Certificate each : tls.trusted()) {
+            trusted.setCertificateEntry("ca" + trusted.size(), each);
+        }
+        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init(tls.trusted().isEmpty() ? null : trusted);
+        KeyStore own = emptyStore();
+        if (tls.key() != null) {
+            own.setKeyEntry("link", tls.key(), new char[0], tls.chain().toArray(X509Certificate[]::new));
+        }
+        KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keys.init(own, new char[0]);
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
+        return context;
+    }
+
+    private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
+        KeyStore store = KeyStore.getInstance("PKCS12");
+        store.load(null, null);
+        return store;
+    }
+
+    static String describe(Throwable failure) {
+        return switch (failure instanceof ShutdownSignalException signal ? signal.getReason() : null) {
+            case AMQP.Connection.Close close -> close.getReplyText();
+            case AMQP.Channel.Close close -> close.getReplyText();
+            case null, default -> failure.getCause() != null
+                    ? describe(failure.getCause())
+                    : Objects.requireNonNullElse(failure.getMessage(), "the connection was lost");
+        };
+    }
+
+    void post(Runnable event) {
+        try {
+            if (!closed) {
+                loop.execute(event);
+            }
+        } catch (RejectedExecutionException e) {
+            close(); // the broker has stopped
+        }
+    }
+
+    /** Blocks the reader thread while the event loop is behind. Returns the action that ends the reservation. */
+    Runnable reserve(int bytes) {
+        int permits = closed ? 0 : Math.min(bytes, READ_AHEAD_BYTES);
+        readAhead.acquireUninterruptibly(permits);
+        return () -> readAhead.release(permits);
+    }
+
+    @Override
+    public Amqp091LinkClient.Channel openChannel(ChannelListener channelListener) {
+        RabbitMqLinkChannel channel = new RabbitMqLinkChannel(this, channelListener);
+        channel.open(requireNonNull(connection));
+        return channel;
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        readAhead.release(READ_AHEAD_BYTES);
+        THREADS.newThread(() -> {
+            // A peer under a resource alarm does not read, and only closing the socket ends a blocked write.
+            try (Socket open = socket) {
+                Thread orderly = THREADS.newThread(this::closeOrderly);
+                orderly.start();
+                if (!orderly.join(Duration.ofMillis(CLOSE_MILLIS)) && open != null) {
+                    open.setSoLinger(true, 0);
+                }
+            } catch (IOException | InterruptedException e) {
+                LOG.debug("Cannot close the connection of a link", e);
+            }
+        }).start();
+    }
+
+    private void closeOrderly() {
+        channels.forEach(ExecutorService::close);
+        if (connection instanceof Connection open) {
+            open.abort(CLOSE_MILLIS);
+        }
+    }
+
+    /** Runs consumers on the reader thread. With a pool, the client would buffer 1,000 deliveries of any size per channel. */
+    private static final class SameThreadExecutor extends ThreadPoolExecutor {
+
+        SameThreadExecutor() {
+            super(0, 1, 0, TimeUnit.SECONDS, new SynchronousQueue<>());
+        }
+
+        @Override
+        public void execute(Runnable task) {
+            task.run();
+        }
+    }
+}

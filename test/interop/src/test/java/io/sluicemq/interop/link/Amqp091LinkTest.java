@@ -1,0 +1,119 @@
+package io.sluicemq.interop.link;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.Delivery;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.testkit.TcpProxy;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.snakeyaml.engine.v2.nodes.Node;
+
+/** Links over AMQP 0-9-1. A second SluiceMQ stands in for RabbitMQ, which {@code test/run rabbitmq-links} uses. */
+@Tag("full")
+class Amqp091LinkTest extends LinkedBrokers {
+
+    private static String link(String list, int port, String keys) {
+        return entry(list, port, "protocol: amqp-0-9-1, " + keys);
+    }
+
+    @Test
+    void shouldPullMessagesUnchanged() throws Exception {
+        Node old = start("old", "").declare("q", "copy");
+        old.channel.queueBind("q", "amq.direct", "key");
+        old.channel.queueBind("copy", "amq.direct", "key");
+        var properties = MessageProperties.PERSISTENT_BASIC.builder().type("order").appId("shop").userId("guest")
+                .expiration("600000").headers(Map.of("table", Map.of("a", 1L), "array", List.of("b", 2.5))).build();
+        Node node = start("new", link("federations", old.port(), "queues: [q]")).declare("q");
+        BlockingQueue<Delivery> received = new LinkedBlockingQueue<>();
+        node.channel.basicConsume("q", true, (_, delivery) -> received.add(delivery), _ -> {});
+
+        for (int length : List.of(0, 2_000_000, 1)) {
+            byte[] body = "x".repeat(length).getBytes(UTF_8);
+            old.channel.basicPublish("amq.direct", "key", properties, body);
+            old.channel.waitForConfirmsOrDie();
+            Delivery delivery = received.poll(60, TimeUnit.SECONDS);
+            assertThat(delivery).as("%s", node.status()).isNotNull();
+            assertThat(delivery.getProperties()).isEqualTo(old.channel.basicGet("copy", true).getProps());
+            assertThat(delivery.getEnvelope().getExchange()).isEqualTo("amq.direct");
+            assertThat(delivery.getEnvelope().getRoutingKey()).isEqualTo("key");
+            assertThat(delivery.getBody()).isEqualTo(body);
+        }
+    }
+
+    @Test
+    void shouldLeaveTheBacklogUpstreamAndLoseNothingWhenTheConnectionFails() throws Exception {
+        Node old = start("old", "").declare("q");
+        old.publish("q", 0, 500);
+        TcpProxy proxy = closing(TcpProxy.to(old.port()));
+        Node node = start("new", link("federations", proxy.port(), "queues: [q]")).declare("q");
+
+        Subscriber stalled = node.consume("q", 5, false);
+        stalled.awaitInOrder(5);
+        node.awaitLink("q", BridgeState.NO_CAPACITY);
+        assertThat(node.status().received()).isLessThan(100);
+
+        proxy.resetAfter(5000);
+        Subscriber fast = node.consume("q", 100, true);
+        eventually(() -> assertThat(proxy.hasReachedLimit()).isTrue());
+        proxy.resetAfter(Long.MAX_VALUE);
+        eventually(() -> assertThat(fast.received()).containsAll(range(500).subList(5, 500)));
+    }
+
+    @Test
+    void shouldFederateAnExchangeWithTheLocalKeys() throws Exception {
+        Node old = start("old", "");
+        Node node = start("new", link("federations", old.port(), "topics: [amq.direct]")).declare("q");
+        node.channel.queueBind("q", "amq.direct", "wanted");
+        eventually(() -> assertThat(node.status().links()).anyMatch(link -> link.credit() > 0));
+
+        old.channel.basicPublish("amq.direct", "other", null, Node.body(1));
+        old.channel.basicPublish("amq.direct", "wanted", null, Node.body(0));
+
+        node.consume("q", 1, true).awaitInOrder(1);
+        eventually(() -> assertThat(node.status().received()).isOne());
+    }
+
+    @Test
+    void shouldKeepWhatThePeerRoutesToNoQueue() throws Exception {
+        Node old = start("old", "").declare("audit", "direct");
+        old.channel.queueBind("direct", "amq.direct", "bound");
+        Node node = start("new", link("bridges", old.port(), "topics: [amq.fanout, amq.direct], forward: always, prefetch-size: 1"));
+        for (int i = 0; i < 10; i++) {
+            node.channel.basicPublish("amq.fanout", "key", null, Node.body(i));
+            node.channel.basicPublish("amq.direct", "unbound", null, Node.body(i));
+            node.channel.basicPublish("amq.direct", "bound", null, Node.body(i));
+        }
+        old.consume("direct", 10, true).awaitInOrder(10);
+        eventually(() -> assertThat(node.status().links()).hasSize(2).allMatch(link -> link.state() == BridgeState.REFUSED));
+
+        old.channel.queueBind("audit", "amq.fanout", "");
+
+        old.consume("audit", 10, true).awaitInOrder(10);
+    }
+
+    @Test
+    void shouldConvertLargeMessagesAndSkipOneAboveThePeersLimit() throws Exception {
+        Node old = start("old", "limits: {max-message-size: 1MiB}").declare("q");
+        Node node = start("new", link("bridges", old.port(), "queues: [q], forward: always"));
+        node.channel.basicPublish("", "q", null, new byte[2 << 20]);
+        node.channel.basicPublish("", "q", null, new byte[300_000]);
+        node.channel.waitForConfirmsOrDie();
+        old.awaitReady("q", 1);
+        var session = node.jms();
+        String text = "é".repeat(200_000);
+        session.createProducer(session.createQueue("q")).send(session.createTextMessage(text));
+
+        old.awaitReady("q", 2);
+        assertThat(old.channel.basicGet("q", true).getBody()).hasSize(300_000);
+        assertThat(old.channel.basicGet("q", true).getBody()).isEqualTo(text.getBytes(UTF_8));
+        node.awaitReady("q", 1);
+    }
+}
