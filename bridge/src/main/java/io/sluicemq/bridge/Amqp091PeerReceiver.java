@@ -8,6 +8,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.FederatedResources;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
@@ -22,8 +23,10 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -95,10 +98,14 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
     }
 
     private void subscribe(Set<Amqp091Address> wanted) {
+        Map<String, Object> arguments = new TreeMap<>(Map.of("x-expires", SUBSCRIPTION_EXPIRY.toMillis()));
+        if (peer.entry().federated() instanceof FederatedResources federated) {
+            arguments.putAll(federated.queueArguments());
+        }
         String identity = String.join("\n", peer.operations().nodeId(), peer.entry().key(), route.queue(), route.remoteAddress());
         String name = "federation: sluicemq " + UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
         if (queue == null) {
-            channel().declareQueue(name, SUBSCRIPTION_EXPIRY);
+            channel().declareQueue(name, arguments);
             queue = name;
         }
         wanted.stream().filter(each -> !bindings.contains(each))

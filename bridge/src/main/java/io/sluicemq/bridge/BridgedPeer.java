@@ -358,12 +358,18 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             watch(
                     entry.pullsExcessCapacity() ? QueueWatchSpec.Detail.CAPACITY : QueueWatchSpec.Detail.CONSUMERS,
                     (queue, demand) -> {
-                        route(queue, sources.computeIfAbsent(queue, this::remoteAddress), false).setDemand(demand);
+                        route(queue, sources.computeIfAbsent(queue, this::remoteAddress), false)
+.setDemand(demand != null && entry.pullsAlways() ? TopicRoutes.demand(true) : demand);
                         if (demand == null) {
                             sources.remove(queue);
                         }
                     });
         }
+    }
+
+    private boolean isSelectedByPolicy(String queue) {
+        return entry.federated() == null
+                || (session().addresses().queueSpec(queue) instanceof QueueSpec spec && entry.federated().includesQueue(spec));
     }
 
     private String addressOf(String queue) {
@@ -406,7 +412,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         watches.add(operations().watch(spec, new BridgeOperations.QueueListener() {
             @Override
             public void onDemand(String queue, QueueDemand demand) {
-                if (names.includes(queue, addressOf(queue))) {
+                if (names.includes(queue, addressOf(queue)) && isSelectedByPolicy(queue)) {
                     included.add(queue);
                     events.accept(queue, demand);
                 }

@@ -91,7 +91,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     CompletableFuture<Void> start() {
         sinceMillis = loop.currentTimeMillis();
         connect();
-        return entry.onDemand()
+        return entry.onDemand() && !entry.pullsAlways()
                 ? CompletableFuture.completedFuture(null)
                 : new BridgeQueueCreator(entry, loop).run(engine.environment().broker(), config.virtualHost(), user);
     }

@@ -161,7 +161,8 @@ final class BrokerRuntime {
      * @param epoch null for a single broker
      */
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
-        serving = next;
+        next.setParameterLinks(settings().parameterLinks());
+serving = next;
         settings().setEpoch(epoch);
         if (!data().isTemporary()) {
             HistorySaver saver = new HistorySaver(this, next);

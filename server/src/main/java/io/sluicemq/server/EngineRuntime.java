@@ -100,6 +100,7 @@ final class EngineRuntime {
     private @Nullable List<Protocol> protocols;
 
     private volatile List<BridgeConfig> configuredLinks = List.of();
+private volatile List<BridgeConfig> parameterLinks = List.of();
     /** Null unless the broker is a shard. */
     private volatile @Nullable ShardRuntime shards;
 
@@ -272,9 +273,16 @@ final class EngineRuntime {
         return configuredLinks;
     }
 
+    /** Sets the shovels and upstreams for the next {@link #refreshLinks}, and returns whether they have changed. */
+    boolean setParameterLinks(List<BridgeConfig> configs) {
+        boolean changed = !configs.equals(parameterLinks);
+        parameterLinks = configs;
+        return changed;
+    }
+
     /** A shard runs only the entries of its own virtual hosts. */
     synchronized void refreshLinks() {
-        List<BridgeConfig> all = configuredLinks;
+        List<BridgeConfig> all = Stream.concat(configuredLinks.stream(), parameterLinks.stream()).toList();
         List<BridgeConfig> running =
                 all.stream().filter(each -> shards == null || shards.runsLinksOf(each.virtualHost())).toList();
         await(_ -> links().apply(all, running), "applying bridges and federations");

@@ -2,6 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.EffectiveSetting;
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
@@ -10,6 +11,7 @@ import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.settings.AddressPolicy;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -79,7 +81,8 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
                 LogEvent.LIMITS_SET, actor, "set limits of vhost '" + name + "': " + limits));
         definitions.addressSettings().forEach((match, limits) -> AuditLogger.logChange(
                 LogEvent.LIMITS_SET, actor, "set limits of addresses '" + match + "': " + limits));
-        definitions.policies().forEach(policy -> AuditLogger.logChange(
+        definitions.linkParameters().forEach(each -> AuditLogger.logChange(LogEvent.LIMITS_SET, actor, "set " + each));
+definitions.policies().forEach(policy -> AuditLogger.logChange(
                 LogEvent.LIMITS_SET, actor,
                 "set " + policy + " for '" + policy.pattern() + "': " + policy.definition()));
     }
@@ -88,5 +91,17 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
     public void deletePolicy(AdminCaller caller, PolicyDefinition policy) {
         settings.deletePolicy(policy);
         AuditLogger.logChange(LogEvent.LIMITS_SET, caller.toString(), "deleted " + policy);
+    }
+
+    @Override
+    public List<LinkParameter> linkParameters(String virtualHost) {
+        return settings.stored().linkParameters().stream().filter(each -> each.virtualHost().equals(virtualHost))
+                .sorted(Comparator.comparing(LinkParameter::toString)).toList();
+    }
+
+    @Override
+    public void deleteLinkParameter(AdminCaller caller, LinkParameter parameter) {
+        settings.deleteLinkParameter(parameter);
+        AuditLogger.logChange(LogEvent.LIMITS_SET, caller.toString(), "deleted " + parameter);
     }
 }

@@ -1,8 +1,10 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardUnavailableException;
@@ -14,12 +16,14 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
+import io.sluicemq.server.config.declaration.LinkParameterMapper;
 import io.sluicemq.server.config.declaration.PolicyMapper;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.SettingOverrides;
@@ -58,6 +62,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class SharedSettings {
     private static final Logger LOG = LoggerFactory.getLogger(SharedSettings.class);
     private static final int MAX_VIRTUAL_HOSTS = 4096;
+private static final int MAX_LINK_PARAMETERS = 1024;
 
     /** @param rules the address settings of {@code base}, unless the embedding application has replaced them */
     private record State(ServerConfig base, List<AddressRule> rules, StoredSettings stored,
@@ -553,6 +558,15 @@ final class SharedSettings {
         definitions.policies().stream().map(PolicyDefinition::virtualHost).distinct().forEach(name -> steps.add(
                 () -> PolicyMapper.checkLimits(
                         name, stored.policies().stream().filter(each -> each.virtualHost().equals(name)).toList())));
+        definitions.linkParameters().forEach(parameter -> steps.add(() -> {
+            requireVirtualHost(stored, parameter.virtualHost());
+            LinkParameterMapper.map(parameter, VirtualHostPolicies.NONE);
+            stored.linkParameters().removeIf(parameter::hasNameOf);
+            if (stored.linkParameters().size() >= MAX_LINK_PARAMETERS) {
+                throw new IllegalStateException("the limit of " + MAX_LINK_PARAMETERS + " shovels and upstreams is reached");
+            }
+            stored.linkParameters().add(parameter);
+        }));
         steps.add(() -> SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
         List<String> problems = new ArrayList<>();
         for (Runnable step : steps) {
@@ -563,6 +577,19 @@ final class SharedSettings {
             }
         }
         return problems;
+    }
+
+    synchronized void deleteLinkParameter(LinkParameter parameter) {
+        change(stored -> stored.linkParameters().removeIf(parameter::hasNameOf));
+    }
+
+    /** Returns the entries that run the stored shovels and upstreams. */
+    List<BridgeConfig> parameterLinks() {
+        State now = state;
+        return now.stored().linkParameters().stream()
+                .filter(each -> now.effective().virtualHosts().contains(each.virtualHost()))
+                .map(each -> LinkParameterMapper.map(each, now.effective().addressSettings().policiesOf(each.virtualHost())))
+                .toList();
     }
 
     synchronized void deletePolicy(PolicyDefinition policy) {
@@ -593,6 +620,7 @@ final class SharedSettings {
         change(stored -> {
             stored.virtualHosts().remove(name);
             stored.virtualHostLimits().remove(name);
+stored.linkParameters().removeIf(parameter -> parameter.virtualHost().equals(name));
             stored.policies().removeIf(policy -> policy.virtualHost().equals(name));
         });
         return true;
@@ -661,7 +689,11 @@ final class SharedSettings {
             next.effective().virtualHostLimits().keySet()
                     .forEach(name -> serving.await(engine -> engine.enableSizeLimits(name), "limiting a virtual host"));
         }
-        return serving.applyVirtualHosts(next.effective()).stream()
+        List<String> needRestart = serving.applyVirtualHosts(next.effective());
+        if (serving.setParameterLinks(parameterLinks())) {
+            serving.refreshLinks();
+        }
+        return needRestart.stream()
                 .map(name -> "virtual-host-limits of '" + name + "', which had none")
                 .toList();
     }

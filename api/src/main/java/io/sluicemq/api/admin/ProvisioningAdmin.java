@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +19,14 @@ public interface ProvisioningAdmin {
             Map<String, VirtualHostMetadata> virtualHosts,
             Map<String, Map<String, Long>> virtualHostLimits,
             Map<String, Map<String, String>> addressSettings,
-            List<PolicyDefinition> policies) {}
+            List<PolicyDefinition> policies,
+            List<LinkParameter> linkParameters) {
+
+        public SettingDefinitions(Map<String, VirtualHostMetadata> virtualHosts, Map<String, Map<String, Long>> virtualHostLimits,
+                Map<String, Map<String, String>> addressSettings, List<PolicyDefinition> policies) {
+            this(virtualHosts, virtualHostLimits, addressSettings, policies, new ArrayList<>());
+        }
+    }
 
     /** The policies that apply to a resource, and their combined definition. */
     record AppliedPolicies(@Nullable String policy, @Nullable String operatorPolicy, Map<String, Object> definition) {}
@@ -49,4 +57,10 @@ public interface ProvisioningAdmin {
 
     /** @throws IllegalStateException if the policy is in the configuration, or the change cannot be stored */
     void deletePolicy(AdminCaller caller, PolicyDefinition policy);
+
+    /** Returns a virtual host's shovels and federation upstreams, by name. */
+    List<LinkParameter> linkParameters(String virtualHost);
+
+    /** @throws IllegalStateException if the change cannot be stored */
+    void deleteLinkParameter(AdminCaller caller, LinkParameter parameter);
 }

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import java.time.Duration;
+import java.util.Map;
 import java.util.function.Consumer;
 
 /**
@@ -79,8 +80,8 @@ public interface Amqp091LinkClient {
         /** Fails the channel if the queue does not exist. */
         void checkQueue(String queue);
 
-        /** Declares a durable queue that the peer deletes after it has been unused for this time. */
-        void declareQueue(String queue, Duration expires);
+        /** Declares a durable queue on the peer. */
+        void declareQueue(String queue, Map<String, Object> arguments);
 
         void bind(String queue, String exchange, String key);
 

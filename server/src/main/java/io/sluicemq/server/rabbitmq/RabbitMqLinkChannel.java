@@ -108,8 +108,8 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     }
 
     @Override
-    public void declareQueue(String queue, Duration expires) {
-        submit(() -> channel().queueDeclare(queue, true, false, false, Map.of("x-expires", expires.toMillis())));
+    public void declareQueue(String queue, Map<String, Object> arguments) {
+        submit(() -> channel().queueDeclare(queue, true, false, false, arguments));
     }
 
     @Override

@@ -65,8 +65,8 @@ public final class DefinitionsHttpRoutes {
                         exclusive(call -> new DefinitionsImport(broker, server, users, call,
                                 call.administeredVirtualHost())
                                 .run())),
-                HttpRoute.get("/api/parameters", AdminRole.MONITOR, "Operator policies and vhost limits",
-                        call -> ApiResponse.of(parameters(call.administeredVirtualHosts()))));
+                HttpRoute.get("/api/parameters", AdminRole.MONITOR, "Operator policies, vhost limits, shovels and upstreams",
+                        call -> ApiResponse.of(parameters(call, call.administeredVirtualHosts()))));
     }
 
     /** The routes with which one shard exports or imports the topology of a virtual host on another. */
@@ -154,14 +154,17 @@ public final class DefinitionsHttpRoutes {
         return json.put("rabbitmq_definition_format", format);
     }
 
-    private ArrayNode parameters(List<String> hosts) {
+    private ArrayNode parameters(ApiRequest call, List<String> hosts) {
         ArrayNode all = ApiJson.array();
         Map<String, Map<String, Long>> limits = server.virtualHostLimits();
         for (String host : hosts) {
             PolicyHttpRoutes.policies(server, host, true)
                     .forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
                             PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
-            Map<String, Long> ofHost = limits.getOrDefault(host, Map.of());
+            if (call.login().hasRole(AdminRole.ADMINISTRATOR)) {
+server.provisioning().linkParameters(host).forEach(each -> all.add(LinkParameterHttpRoutes.json(each)));
+}
+Map<String, Long> ofHost = limits.getOrDefault(host, Map.of());
             if (!ofHost.isEmpty()) {
                 all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(ofHost)));
             }
@@ -169,13 +172,13 @@ public final class DefinitionsHttpRoutes {
         return all;
     }
 
-    private static ObjectNode parameter(String host, String component, String name, ObjectNode value) {
+    static ObjectNode parameter(String host, String component, String name, ObjectNode value) {
         return in(host).put("component", component).put("name", name).set("value", value);
     }
 
     /** Omits the resources that belong to a connection, a non-durable subscription or the broker itself. */
     private ObjectNode contents(ApiRequest call, List<String> hosts) {
-        ObjectNode json = ApiJson.object().set("parameters", parameters(hosts));
+        ObjectNode json = ApiJson.object().set("parameters", parameters(call, hosts));
         ArrayNode policies = json.putArray("policies");
         ArrayNode addresses = json.putArray("addresses");
         ArrayNode queues = json.putArray("queues");

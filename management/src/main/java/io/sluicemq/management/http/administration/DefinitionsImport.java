@@ -3,6 +3,7 @@ package io.sluicemq.management.http.administration;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.TopologyDeclarations;
@@ -407,8 +408,10 @@ final class DefinitionsImport {
                 settings.virtualHostLimits().put(host(item), numbers(item, "value"));
             case DefinitionsHttpRoutes.OPERATOR_POLICY -> settings.policies().add(PolicyHttpRoutes.read(
                     item.withBody(ApiJson.map(item.arguments("value"))), host(item), item.text("name"), true));
-            default -> throw ApiException.badRequest("the component '" + component + "' of '" + item.text("name", "")
-                    + "' is not supported; configure bridges and federations instead of shovels and upstreams");
+            case LinkParameter.SHOVEL, LinkParameter.UPSTREAM -> settings.linkParameters()
+                    .add(new LinkParameter(host(item), component, item.text("name"), item.arguments("value")));
+default -> throw ApiException.badRequest("the component '" + component + "' of '" + item.text("name", "")
+                    + "' is not supported");
         }
     }
 

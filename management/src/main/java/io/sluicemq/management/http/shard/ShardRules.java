@@ -35,11 +35,12 @@ public final class ShardRules {
         PROCESS("GET (cluster|cluster/.*|internal/.*)|POST internal/topology/.*|[A-Z]+ (shards/.*|vhosts/_/move)"),
         /** A change of the users or settings, which the catalog shard makes. */
         CATALOG("(PUT|POST|DELETE) ((users|groups|[a-z-]*permissions|user-limits|[a-z-]*policies|address-settings"
-                + "|definitions|internal/users)(/.*)?|vhosts/_)|DELETE vhost-limits/.*"),
+                + "|parameters|definitions|internal/users)(/.*)?|vhosts/_)|DELETE vhost-limits/.*"),
         /** Like {@link #CATALOG}, but only a shard of the virtual host can tell whether the change takes effect. */
         LIMIT("PUT vhost-limits/.*"),
         /** Every shard has a copy of the answer. */
-        SETTINGS("GET (([a-z-]*permissions|vhost-limits|[a-z-]*policies|users)(/.*)?|vhosts/_/[a-z-]*permissions)"),
+        SETTINGS("GET (([a-z-]*permissions|vhost-limits|[a-z-]*policies|parameters|users)(/.*)?"
++ "|vhosts/_/[a-z-]*permissions)"),
         /** The handler queries the shards itself. */
         HANDLER("GET (shards|definitions)|POST queues/_/_/(count|move|copy|retry|delete|deliver)"),
         /** A paged list of what has a part on each shard. */

@@ -1,5 +1,7 @@
 package io.sluicemq.server.config.stored;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -24,6 +26,7 @@ import tools.jackson.databind.node.ObjectNode;
  * @param configuration the {@link SharedConfiguration} that the other components override
  * @param addressSettings values by pattern and configuration key
  * @param virtualHostLimits values by virtual host and configuration key
+ * @param linkParameters written only if there are any, because earlier versions reject the field
  */
 public record StoredSettings(
         int format,
@@ -31,7 +34,8 @@ public record StoredSettings(
         Map<String, VirtualHostMetadata> virtualHosts,
         Map<String, Map<String, String>> addressSettings,
         Map<String, Map<String, String>> virtualHostLimits,
-        List<PolicyDefinition> policies) {
+        List<PolicyDefinition> policies,
+@JsonInclude(JsonInclude.Include.NON_EMPTY) List<LinkParameter> linkParameters) {
     public static final String FILE = "settings.json";
 
     private static final int FORMAT = 1;
@@ -44,7 +48,7 @@ public record StoredSettings(
             .build();
 
     public static StoredSettings empty() {
-        return new StoredSettings(FORMAT, JSON.createObjectNode(), Map.of(), Map.of(), Map.of(), List.of());
+        return new StoredSettings(FORMAT, JSON.createObjectNode(), Map.of(), Map.of(), Map.of(), List.of(), List.of());
     }
 
     /** @throws IllegalArgumentException if the text is corrupt or has another format */
@@ -62,6 +66,7 @@ public record StoredSettings(
             }
             // Earlier versions did not write these fields.
             json.withArrayProperty("policies");
+json.withArrayProperty("link-parameters");
             json.path("virtual-hosts").forEach(host -> {
                 if (host instanceof ObjectNode fields && !fields.has(DEFAULT_QUEUE_TYPE)) {
                     fields.put(DEFAULT_QUEUE_TYPE, VirtualHostMetadata.CLASSIC);
@@ -79,7 +84,7 @@ public record StoredSettings(
 
     public StoredSettings copy() {
         return new StoredSettings(format, configuration.deepCopy(), new LinkedHashMap<>(virtualHosts),
-                copyOf(addressSettings), copyOf(virtualHostLimits), new ArrayList<>(policies));
+                copyOf(addressSettings), copyOf(virtualHostLimits), new ArrayList<>(policies), new ArrayList<>(linkParameters));
     }
 
     private static Map<String, Map<String, String>> copyOf(Map<String, Map<String, String>> overrides) {
@@ -90,7 +95,7 @@ public record StoredSettings(
 
     public boolean hasOverrides() {
         return !virtualHosts.isEmpty() || !addressSettings.isEmpty() || !virtualHostLimits.isEmpty()
-                || !policies.isEmpty();
+                || !policies.isEmpty() || !linkParameters.isEmpty();
     }
 
     /** Adds overrides. Keys of a nested section replace that section as a whole. */

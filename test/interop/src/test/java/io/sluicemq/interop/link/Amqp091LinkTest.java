@@ -7,6 +7,7 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestCertificates;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -115,5 +116,20 @@ class Amqp091LinkTest extends LinkedBrokers {
         assertThat(old.channel.basicGet("q", true).getBody()).hasSize(300_000);
         assertThat(old.channel.basicGet("q", true).getBody()).isEqualTo(text.getBytes(UTF_8));
         node.awaitReady("q", 1);
+    }
+
+    @Test
+    void shouldVerifyThePeersCertificate() throws Exception {
+        TestCertificates certificates = TestCertificates.in(directory);
+        Node old = start("old", "listeners: {amqp: {port: 0}, amqps: {port: 0, tls: {certificate: '%s', key: '%s'}}}"
+                .formatted(certificates.certificate("server"), certificates.key("server"))).declare("q");
+        String yaml = link("bridges", old.broker.port("amqps"), "queues: [q], forward: always%s").replace("amqp://", "amqps://");
+        Node node = start("new", yaml.formatted(""));
+        node.publish("q", 0, 1);
+        eventually(() -> assertThat(node.status().reason()).contains("certification path"));
+
+        node.reload(yaml.formatted(", tls: {ca: '" + certificates.certificate("ca") + "'}"));
+
+        old.awaitReady("q", 1);
     }
 }
