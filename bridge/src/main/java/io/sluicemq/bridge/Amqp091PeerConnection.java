@@ -2,7 +2,6 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
-import com.rabbitmq.client.Connection;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
@@ -18,7 +17,6 @@ import io.sluicemq.protocol.amqp10.OutboundLogin;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import jakarta.jms.IllegalStateException;
 import java.util.ArrayDeque;
 import java.util.LinkedHashSet;
 import java.util.List;

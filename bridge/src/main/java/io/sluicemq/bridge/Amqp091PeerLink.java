@@ -2,7 +2,6 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
-import com.rabbitmq.client.Channel;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.consumer.Delivery;

@@ -18,7 +18,6 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
-import jakarta.jms.IllegalStateException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

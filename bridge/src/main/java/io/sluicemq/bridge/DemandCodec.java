@@ -2,7 +2,7 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
+import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;

@@ -1,8 +1,8 @@
 package io.sluicemq.bridge;
 
 import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.protonj2.types.Symbol;

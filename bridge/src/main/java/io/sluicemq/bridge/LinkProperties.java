@@ -1,7 +1,7 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
+import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;

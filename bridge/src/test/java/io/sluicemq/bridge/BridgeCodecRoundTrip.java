@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.DemandSource;
-import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
+import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.util.List;
 import java.util.Objects;
 

@@ -12,7 +12,7 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
-import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
+import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
@@ -24,7 +24,7 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
 
     /** Any publisher on the peer can set the header. */
     private static final int MAX_EARLIER_NODES = 16;
-    private static final int MAX_NODE_BYTES = 300;
+    private static final int MAX_NODE_BYTES = 512;
 
     @Override
     public MessageFormat format() {

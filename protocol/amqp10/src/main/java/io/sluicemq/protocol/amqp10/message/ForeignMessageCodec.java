@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;

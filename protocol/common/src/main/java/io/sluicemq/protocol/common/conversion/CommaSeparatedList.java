@@ -1,4 +1,4 @@
-package io.sluicemq.protocol.amqp10.message;
+package io.sluicemq.protocol.common.conversion;
 
 import java.util.Arrays;
 import java.util.List;
