@@ -20,7 +20,8 @@ record Amqp091Address(String exchange, @Nullable String key) {
     static Amqp091Address parse(String address) {
         Matcher path = PATH.matcher(address);
         return path.matches()
-                ? new Amqp091Address(path.group(1) == null ? "" : decode(path.group(1)), path.group(2) == null ? null : decode(path.group(2)))
+                ? new Amqp091Address(path.group(1) == null ? "" : decode(path.group(1)),
+                        path.group(2) == null ? null : decode(path.group(2)))
                 : new Amqp091Address("", address);
     }
 

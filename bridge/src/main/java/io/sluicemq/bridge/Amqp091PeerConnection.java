@@ -7,8 +7,6 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -22,14 +20,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;
-import org.apache.qpid.protonj2.types.UnsignedLong;
-import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.Attach;
-import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
-import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +60,8 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
 
     @Override
     public void onOpened() {
-        var spec = new Broker.SessionSpec(config.virtualHost(), user, peer.entry().label(), "AMQP 0-9-1", "SluiceMQ", this);
+        var spec = new Broker.SessionSpec(config.virtualHost(), user, peer.entry().label(), "AMQP 0-9-1", "SluiceMQ",
+                this);
         peer.environment().broker().connect(spec, peer.loop(), Callback.of(opened -> {
             session = opened;
             if (closed) {
@@ -109,7 +103,7 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
 
     @Override
     public void onClosed(String reason, boolean refused) {
-        end(refused ? OutboundLogin.FAILURE_PREFIX + reason : reason, refused);
+        end(refused ? OutboundLogin.FAILURE_PREFIX + "the peer refused the login: " + reason : reason, refused);
     }
 
     @Override

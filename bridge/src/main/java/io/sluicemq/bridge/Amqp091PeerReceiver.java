@@ -9,7 +9,6 @@ import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.FederatedResources;
-import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
@@ -29,8 +28,6 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import org.apache.qpid.protonj2.types.Symbol;
-import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
@@ -38,7 +35,6 @@ import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
-import org.apache.qpid.protonj2.types.transport.Open;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -101,7 +97,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
         if (peer.entry().federated() instanceof FederatedResources federated) {
             arguments.putAll(federated.queueArguments());
         }
-        String identity = String.join("\n", peer.operations().nodeId(), peer.entry().key(), route.queue(), route.remoteAddress());
+        String identity =
+                String.join("\n", peer.operations().nodeId(), peer.entry().key(), route.queue(), route.remoteAddress());
         String name = "federation: sluicemq " + UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
         if (queue == null) {
             channel().declareQueue(name, arguments);
@@ -219,7 +216,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
     }
 
     private Message decode(Content received) {
-        long limit = Math.min(peer.environment().options().maxMessageBytes(), peer.session().producers().maxMessageBytes());
+        long limit =
+                Math.min(peer.environment().options().maxMessageBytes(), peer.session().producers().maxMessageBytes());
         if (received.body().length > limit) {
             throw new IllegalArgumentException("a message exceeds the size limit of " + limit + " bytes");
         }
@@ -233,7 +231,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
             exchange = local.exchange();
             key = Objects.requireNonNullElse(local.routingKey(), key);
         }
-        return connection.client.codec().decode(new Content(exchange, key, received.properties(), received.body()), peer.node());
+        return connection.client.codec().decode(new Content(exchange, key, received.properties(), received.body()),
+                peer.node());
     }
 
     /** Removes the first arrival and returns its settlement. The peer requeues a refused message when the link ends. */

@@ -11,7 +11,6 @@ import io.sluicemq.api.message.BodyReader;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
 import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
@@ -21,21 +20,15 @@ import io.sluicemq.protocol.common.conversion.ConvertedBody;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Objects;
-import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
-import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.Attach;
-import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
-import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
-import org.apache.qpid.protonj2.types.transport.Open;
 import org.jspecify.annotations.Nullable;
 
 /** Publishes a link's deliveries in order, as mandatory messages, and reports their confirms as outcomes. */
@@ -176,7 +169,9 @@ final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, Bod
         } else {
             large = new Content(head.exchange(), head.routingKey(), head.properties(), new byte[chunks.length()]);
             BodyStore store = peer.session().bodies();
-            reader = chunks instanceof ConvertedBody converted ? converted.open(store, this) : store.openReader(chunks, this);
+            reader = chunks instanceof ConvertedBody converted
+                    ? converted.open(store, this)
+                    : store.openReader(chunks, this);
             onReadable();
         }
     }

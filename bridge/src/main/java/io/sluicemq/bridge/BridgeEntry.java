@@ -24,12 +24,12 @@ record BridgeEntry(
         @Nullable String addressTemplate,
         Duration maxRetryInterval,
         @Nullable Duration inDoubtTimeout,
-boolean pullsAlways, @Nullable FederatedResources federated) {
+        boolean pullsAlways, @Nullable FederatedResources federated) {
 
-BridgeEntry(String name, String key, boolean configuredHere, BridgePolicy policy, @Nullable String addressTemplate,
-Duration maxRetryInterval, @Nullable Duration inDoubtTimeout) {
-this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false, null);
-}
+    BridgeEntry(String name, String key, boolean configuredHere, BridgePolicy policy, @Nullable String addressTemplate,
+            Duration maxRetryInterval, @Nullable Duration inDoubtTimeout) {
+        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false, null);
+    }
 
     static final String PLACEHOLDER = "{name}";
 

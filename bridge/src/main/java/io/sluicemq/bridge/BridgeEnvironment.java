@@ -33,4 +33,4 @@ public record BridgeEnvironment(
         List<MessageFormat> formats,
         long jitterSeed,
         Duration absentPeerTimeout,
-@Nullable Amqp091LinkClient amqp091) {}
+        @Nullable Amqp091LinkClient amqp091) {}

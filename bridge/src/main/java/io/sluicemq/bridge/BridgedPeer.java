@@ -359,7 +359,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
                     entry.pullsExcessCapacity() ? QueueWatchSpec.Detail.CAPACITY : QueueWatchSpec.Detail.CONSUMERS,
                     (queue, demand) -> {
                         route(queue, sources.computeIfAbsent(queue, this::remoteAddress), false)
-.setDemand(demand != null && entry.pullsAlways() ? TopicRoutes.demand(true) : demand);
+                                .setDemand(demand != null && entry.pullsAlways() ? TopicRoutes.demand(true) : demand);
                         if (demand == null) {
                             sources.remove(queue);
                         }
@@ -369,7 +369,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     private boolean isSelectedByPolicy(String queue) {
         return entry.federated() == null
-                || (session().addresses().queueSpec(queue) instanceof QueueSpec spec && entry.federated().includesQueue(spec));
+                || (session().addresses().queueSpec(queue) instanceof QueueSpec spec
+                        && entry.federated().includesQueue(spec));
     }
 
     private String addressOf(String queue) {

@@ -220,7 +220,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             return peer.stop(removed);
         }
         if (abort != null) {
-abort.run();
+            abort.run();
         }
         return CompletableFuture.completedFuture(null);
     }

@@ -63,9 +63,9 @@ final class TopicRoutes {
             }
         }
         if (entry.federated() instanceof FederatedResources federated) {
-federateExchanges(federated);
-}
-if (!entry.configuredHere() && !entry.isShard()) {
+            federateExchanges(federated);
+        }
+        if (!entry.configuredHere() && !entry.isShard()) {
             retireQueues(queue -> !names.uses(queue));
         }
     }
@@ -74,8 +74,9 @@ if (!entry.configuredHere() && !entry.isShard()) {
     private void federateExchanges(FederatedResources federated) {
         Set<String> bound = new HashSet<>();
         peer.operations().watchInterests(specOf(AddressOperations.TOPIC_EXCHANGE), interests -> {
-            Set<String> now = interests.stream().map(BridgeInterest::exchange).distinct().filter(federated::includesExchange)
-                    .collect(Collectors.toSet());
+            Set<String> now =
+                    interests.stream().map(BridgeInterest::exchange).distinct().filter(federated::includesExchange)
+                            .collect(Collectors.toSet());
             bound.addAll(now);
             bound.forEach(exchange -> peer.route(specOf(exchange), peer.dialect().exchangeAddress(exchange, ""), false)
                     .setDemand(now.contains(exchange) ? demand(true) : null));
@@ -87,7 +88,8 @@ if (!entry.configuredHere() && !entry.isShard()) {
     private BridgeQueueSpec specOf(String exchange) {
         boolean all = exchange.equals(AddressOperations.TOPIC_EXCHANGE);
         Predicate<String> topics = topic -> all || topic.equals(exchange);
-        return new BridgeQueueSpec(BridgeQueueSpec.PREFIX, peer.entry().key(), peer.node(), peer.entry().policy().maxHops(),
+        return new BridgeQueueSpec(BridgeQueueSpec.PREFIX, peer.entry().key(), peer.node(),
+                peer.entry().policy().maxHops(),
                 all ? "#" : exchange, topics, topics, _ -> false, false, true);
     }
 
@@ -127,8 +129,9 @@ if (!entry.configuredHere() && !entry.isShard()) {
         if (WildcardPattern.hasWildcardCharacter(pattern)) {
             return "a wildcard in 'topics' needs a SluiceMQ peer; list each topic by name";
         }
-        return !route.isOutgoing() && route.peer().dialect() == PeerDialect.RABBITMQ && !(route.peer().connection() instanceof Amqp091PeerConnection)
-                ? "RabbitMQ has no topic subscriptions over AMQP 1.0; set 'protocol: amqp-0-9-1'"
-                : null;
+        return !route.isOutgoing() && route.peer().dialect() == PeerDialect.RABBITMQ
+                && !(route.peer().connection() instanceof Amqp091PeerConnection)
+                        ? "RabbitMQ has no topic subscriptions over AMQP 1.0; set 'protocol: amqp-0-9-1'"
+                        : null;
     }
 }

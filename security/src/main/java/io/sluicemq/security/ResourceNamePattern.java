@@ -63,8 +63,9 @@ public final class ResourceNamePattern {
 
     private final List<ResourceNamePattern> exceptions;
 
-    private ResourceNamePattern(String prefix, String text, @Nullable Pattern regex, List<ResourceNamePattern> exceptions) {
-this.exceptions = exceptions;
+    private ResourceNamePattern(String prefix, String text, @Nullable Pattern regex,
+            List<ResourceNamePattern> exceptions) {
+        this.exceptions = exceptions;
         this.coversQueues = !prefix.equals(TOPICS);
         this.coversTopics = !prefix.equals(QUEUES);
         this.coversKeys = !prefix.equals(RABBITMQ);
@@ -73,7 +74,9 @@ this.exceptions = exceptions;
         this.hasVariables = text.indexOf('{') >= 0 && VARIABLE.matcher(text).find();
         this.wildcards = WildcardPattern.of(regex == null ? text : "");
         this.regex = regex;
-        this.matchesAll = regex == null ? exceptions.isEmpty() && WildcardPattern.normalize(text).equals("#") : isMatchAll(regex.pattern());
+        this.matchesAll = regex == null
+                ? exceptions.isEmpty() && WildcardPattern.normalize(text).equals("#")
+                : isMatchAll(regex.pattern());
     }
 
     private static boolean isMatchAll(String regex) {
@@ -173,7 +176,7 @@ this.exceptions = exceptions;
     /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */
     boolean matchesAllOf(String bindingKey) {
         return matchesAll || regex == null && !hasVariables && wildcards.covers(WildcardPattern.of(bindingKey))
-&& exceptions.stream().noneMatch(each -> each.mayMatchSomeOf(bindingKey));
+                && exceptions.stream().noneMatch(each -> each.mayMatchSomeOf(bindingKey));
     }
 
     boolean mayMatchSomeOf(String bindingKey) {
@@ -263,6 +266,7 @@ this.exceptions = exceptions;
 
     @Override
     public String toString() {
-        return prefix + text + exceptions.stream().map(each -> PermissionPatterns.EXCEPT + each).collect(Collectors.joining());
+        return prefix + text
+                + exceptions.stream().map(each -> PermissionPatterns.EXCEPT + each).collect(Collectors.joining());
     }
 }

@@ -17,7 +17,8 @@ class PatternExceptionTest {
     private final PermissionGrant grant = PermissionGrant.of(PATTERNS, PATTERNS, PATTERNS);
 
     @ParameterizedTest
-    @CsvSource({"orders, true", "hr.news, true", "payroll.public, true", "payroll, false", "payroll.eu, false", "hr, false"})
+    @CsvSource({"orders, true", "hr.news, true", "payroll.public, true", "payroll, false", "payroll.eu, false",
+        "hr, false"})
     void shouldCoverAllNamesButTheExceptions(String name, boolean allowed) {
         assertThat(grant.allows(Permission.READ, name)).isEqualTo(allowed);
         assertThat(grant.allowsSendingTo(name)).isEqualTo(allowed);

@@ -162,7 +162,7 @@ final class BrokerRuntime {
      */
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
         next.setParameterLinks(settings().parameterLinks());
-serving = next;
+        serving = next;
         settings().setEpoch(epoch);
         if (!data().isTemporary()) {
             HistorySaver saver = new HistorySaver(this, next);
@@ -231,7 +231,8 @@ serving = next;
             TcpListener bound = bind(loops, listener.address(), started.tls().get(name), listener.clients(), key);
             listeners.put(name, bound);
             if (listener.clients().login().ignoresCredentials()) {
-                LogEvent.ANONYMOUS_LISTENER.log(LOG, "Listener {} on {} accepts any credentials", name, listener.address());
+                LogEvent.ANONYMOUS_LISTENER.log(LOG, "Listener {} on {} accepts any credentials", name,
+                        listener.address());
             } else if (listener.clients().login().anonymousUser() instanceof String user
                     && (!bound.address().getAddress().isLoopbackAddress()
                             || !listener.clients().trustedProxies().isEmpty())) {

@@ -100,7 +100,7 @@ final class EngineRuntime {
     private @Nullable List<Protocol> protocols;
 
     private volatile List<BridgeConfig> configuredLinks = List.of();
-private volatile List<BridgeConfig> parameterLinks = List.of();
+    private volatile List<BridgeConfig> parameterLinks = List.of();
     /** Null unless the broker is a shard. */
     private volatile @Nullable ShardRuntime shards;
 

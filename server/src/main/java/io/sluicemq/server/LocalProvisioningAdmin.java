@@ -82,7 +82,7 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
         definitions.addressSettings().forEach((match, limits) -> AuditLogger.logChange(
                 LogEvent.LIMITS_SET, actor, "set limits of addresses '" + match + "': " + limits));
         definitions.linkParameters().forEach(each -> AuditLogger.logChange(LogEvent.LIMITS_SET, actor, "set " + each));
-definitions.policies().forEach(policy -> AuditLogger.logChange(
+        definitions.policies().forEach(policy -> AuditLogger.logChange(
                 LogEvent.LIMITS_SET, actor,
                 "set " + policy + " for '" + policy.pattern() + "': " + policy.definition()));
     }

@@ -62,7 +62,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class SharedSettings {
     private static final Logger LOG = LoggerFactory.getLogger(SharedSettings.class);
     private static final int MAX_VIRTUAL_HOSTS = 4096;
-private static final int MAX_LINK_PARAMETERS = 1024;
+    private static final int MAX_LINK_PARAMETERS = 1024;
 
     /** @param rules the address settings of {@code base}, unless the embedding application has replaced them */
     private record State(ServerConfig base, List<AddressRule> rules, StoredSettings stored,
@@ -563,7 +563,8 @@ private static final int MAX_LINK_PARAMETERS = 1024;
             LinkParameterMapper.map(parameter, VirtualHostPolicies.NONE);
             stored.linkParameters().removeIf(parameter::hasNameOf);
             if (stored.linkParameters().size() >= MAX_LINK_PARAMETERS) {
-                throw new IllegalStateException("the limit of " + MAX_LINK_PARAMETERS + " shovels and upstreams is reached");
+                throw new IllegalStateException(
+                        "the limit of " + MAX_LINK_PARAMETERS + " shovels and upstreams is reached");
             }
             stored.linkParameters().add(parameter);
         }));
@@ -588,7 +589,8 @@ private static final int MAX_LINK_PARAMETERS = 1024;
         State now = state;
         return now.stored().linkParameters().stream()
                 .filter(each -> now.effective().virtualHosts().contains(each.virtualHost()))
-                .map(each -> LinkParameterMapper.map(each, now.effective().addressSettings().policiesOf(each.virtualHost())))
+                .map(each -> LinkParameterMapper.map(each,
+                        now.effective().addressSettings().policiesOf(each.virtualHost())))
                 .toList();
     }
 
@@ -620,7 +622,7 @@ private static final int MAX_LINK_PARAMETERS = 1024;
         change(stored -> {
             stored.virtualHosts().remove(name);
             stored.virtualHostLimits().remove(name);
-stored.linkParameters().removeIf(parameter -> parameter.virtualHost().equals(name));
+            stored.linkParameters().removeIf(parameter -> parameter.virtualHost().equals(name));
             stored.policies().removeIf(policy -> policy.virtualHost().equals(name));
         });
         return true;

@@ -87,7 +87,8 @@ public record RelayHeader(
             LoginPolicy names = fields.isReadable() ? readPolicy(fields) : LoginPolicy.DEFAULT;
             long id = fields.isReadable() ? fields.readLong() : 0;
             boolean closed = fields.isReadable() && fields.readBoolean();
-            var policy = new LoginPolicy(names.anonymousUser(), names.mechanisms(), fields.isReadable() && fields.readBoolean());
+            var policy = new LoginPolicy(names.anonymousUser(), names.mechanisms(),
+                    fields.isReadable() && fields.readBoolean());
             return new RelayHeader(
                     connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint, id, closed);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {

@@ -22,7 +22,8 @@ public interface ProvisioningAdmin {
             List<PolicyDefinition> policies,
             List<LinkParameter> linkParameters) {
 
-        public SettingDefinitions(Map<String, VirtualHostMetadata> virtualHosts, Map<String, Map<String, Long>> virtualHostLimits,
+        public SettingDefinitions(Map<String, VirtualHostMetadata> virtualHosts,
+                Map<String, Map<String, Long>> virtualHostLimits,
                 Map<String, Map<String, String>> addressSettings, List<PolicyDefinition> policies) {
             this(virtualHosts, virtualHostLimits, addressSettings, policies, new ArrayList<>());
         }

@@ -3,7 +3,6 @@ package io.sluicemq.api.bridge;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
-import java.time.Duration;
 import java.util.Map;
 import java.util.function.Consumer;
 

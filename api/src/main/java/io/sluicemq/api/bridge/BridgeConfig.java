@@ -15,9 +15,10 @@ import org.jspecify.annotations.Nullable;
 public record BridgeConfig(
         String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
         @Nullable Duration inDoubtTimeout,
-boolean pullsAlways, @Nullable FederatedResources federated) {
+        boolean pullsAlways, @Nullable FederatedResources federated) {
 
-public BridgeConfig(String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy, @Nullable Duration inDoubtTimeout) {
-this(name, virtualHost, peer, policy, inDoubtTimeout, false, null);
-}
+    public BridgeConfig(String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
+            @Nullable Duration inDoubtTimeout) {
+        this(name, virtualHost, peer, policy, inDoubtTimeout, false, null);
+    }
 }

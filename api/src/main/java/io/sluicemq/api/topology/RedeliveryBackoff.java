@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * @param maxMillis the longest delay; by default ten times the initial delay, as in Artemis
  * @param includesPoison whether a message counts as an ordinary failure when a client library gives up on it
  */
-public record RedeliveryBackoff(@Nullable Long initialMillis, @Nullable Double multiplier, @Nullable Long maxMillis, boolean includesPoison) {
+public record RedeliveryBackoff(@Nullable Long initialMillis, @Nullable Double multiplier, @Nullable Long maxMillis,
+        boolean includesPoison) {
 
     public static final RedeliveryBackoff UNSET = new RedeliveryBackoff(null, null, null, false);
 

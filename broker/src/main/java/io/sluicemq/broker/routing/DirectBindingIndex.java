@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.QueueRole;
 import io.vavr.collection.HashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -9,22 +9,23 @@ import org.jspecify.annotations.Nullable;
  *
  * @param bridges the queues of the bridges that forward every message of the exchange
  */
-record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTargets<Q> bridges) implements BindingIndex<Q> {
+record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTargets<Q> bridges)
+        implements BindingIndex<Q> {
 
     @Override
     public DirectBindingIndex<Q> with(Binding binding, @Nullable Q queue) {
-if (takesAllKeys(binding)) {
-return new DirectBindingIndex<>(byKey, bridges.with(binding, queue));
-}
+        if (takesAllKeys(binding, queue)) {
+            return new DirectBindingIndex<>(byKey, bridges.with(binding, queue));
+        }
         BindingTargets<Q> targets = byKey.getOrElse(binding.routingKey(), BindingTargets.none());
         return new DirectBindingIndex<>(byKey.put(binding.routingKey(), targets.with(binding, queue)), bridges);
     }
 
     @Override
     public DirectBindingIndex<Q> without(Binding binding, @Nullable Q queue) {
-if (takesAllKeys(binding)) {
-return new DirectBindingIndex<>(byKey, bridges.without(binding, queue));
-}
+        if (takesAllKeys(binding, queue)) {
+            return new DirectBindingIndex<>(byKey, bridges.without(binding, queue));
+        }
         BindingTargets<Q> rest = byKey.getOrElse(binding.routingKey(), BindingTargets.none()).without(binding, queue);
         return new DirectBindingIndex<>(
                 rest.isEmpty() ? byKey.remove(binding.routingKey()) : byKey.put(binding.routingKey(), rest), bridges);
@@ -34,18 +35,19 @@ return new DirectBindingIndex<>(byKey, bridges.without(binding, queue));
     public boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         BindingTargets<Q> targets = byKey.getOrElse(routingKey, null);
         if (!bridges.isEmpty()) {
-out.addAll(bridges);
-}
-if (targets == null) {
-return !bridges.isEmpty();
+            out.addAll(bridges);
+        }
+        if (targets == null) {
+            return !bridges.isEmpty();
         }
         out.addAll(targets);
         return true;
     }
 
-    /** A client cannot declare a queue with this prefix, and the binding for a peer's subscriber has arguments. */
-    private static boolean takesAllKeys(Binding binding) {
-        return binding.routingKey().equals("#") && binding.destination().startsWith(BridgeQueueSpec.PREFIX)
+    /** A link's binding for a subscriber of the peer has arguments, and matches only its key. */
+    private static boolean takesAllKeys(Binding binding, @Nullable Object queue) {
+        return binding.routingKey().equals("#") && queue instanceof DeclaredQueue declared
+                && declared.spec().role() == QueueRole.LINK
                 && binding.arguments().asMap().isEmpty();
     }
 }

@@ -343,7 +343,7 @@ public final class AddressConfigKeys {
                     REDELIVERY_DELAY,
                     REDELIVERY_DELAY_MULTIPLIER,
                     MAX_REDELIVERY_DELAY,
-            REDELIVER_POISON,
+                    REDELIVER_POISON,
                     DEAD_LETTER_ADDRESS,
                     EXPIRY_ADDRESS,
                     NON_DURABLE_LIMIT,

@@ -131,7 +131,7 @@ public record AddressRule(String match, Map<ConfigEntry, Value> values) {
                         find(REDELIVERY_DELAY).map(Duration::toMillis).orElse(null),
                         find(REDELIVERY_DELAY_MULTIPLIER).orElse(null),
                         find(MAX_REDELIVERY_DELAY).map(Duration::toMillis).orElse(null),
-find(AddressConfigKeys.REDELIVER_POISON).orElse(false)));
+                        find(AddressConfigKeys.REDELIVER_POISON).orElse(false)));
     }
 
     Optional<String> queueName(Option<String> key) {

@@ -204,7 +204,8 @@ public record ServerConfig(
                     || !section.get(ListenerConfigKeys.SASL_MECHANISMS).isEmpty())) {
                 problems.add(ConfigProblem.of(section.location(ListenerConfigKeys.IGNORE_CREDENTIALS),
                         ListenerConfigKeys.LISTENERS.key() + "." + name,
-                        "listener " + name + " has ignore-credentials: expected anonymous-user and no sasl-mechanisms"));
+                        "listener " + name
+                                + " has ignore-credentials: expected anonymous-user and no sasl-mechanisms"));
             }
             String other = address.port() == 0 ? null : taken.putIfAbsent(address, name);
             if (other != null) {

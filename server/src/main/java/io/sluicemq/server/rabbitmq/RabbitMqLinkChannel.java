@@ -3,27 +3,21 @@ package io.sluicemq.server.rabbitmq;
 import static java.util.Objects.requireNonNull;
 
 import com.rabbitmq.client.AMQP;
-import com.rabbitmq.client.AuthenticationFailureException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import com.rabbitmq.client.ConnectionFactory;
-import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.Return;
-import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.ContentHeaderPropertyWriter;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.bridge.Amqp091LinkClient.ChannelListener;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Confirmation;
-import io.sluicemq.api.bridge.Amqp091LinkClient.ConnectionListener;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -134,12 +128,14 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     private void onDelivery(Delivery delivery) {
         ByteArrayOutputStream properties = new ByteArrayOutputStream();
         try {
-            delivery.getProperties().writePropertiesTo(new ContentHeaderPropertyWriter(new DataOutputStream(properties)));
+            delivery.getProperties()
+                    .writePropertiesTo(new ContentHeaderPropertyWriter(new DataOutputStream(properties)));
         } catch (IOException | IllegalArgumentException e) {
             properties.reset(); // the link refuses the message as malformed
         }
         Envelope envelope = delivery.getEnvelope();
-        Content content = new Content(envelope.getExchange(), envelope.getRoutingKey(), properties.toByteArray(), delivery.getBody());
+        Content content = new Content(envelope.getExchange(), envelope.getRoutingKey(), properties.toByteArray(),
+                delivery.getBody());
         Runnable release = connection.reserve(DELIVERY_BYTES + properties.size() + content.body().length);
         connection.post(() -> listener.onDelivery(envelope.getDeliveryTag(), content, release));
     }
@@ -164,7 +160,8 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
                 properties = properties.builder().userId(null).build(); // RabbitMQ would close the channel
             }
             unconfirmed.put(channel().getNextPublishSeqNo(),
-                    new Unconfirmed(fingerprint(content.routingKey(), properties, content.body()), new AtomicBoolean(), confirmed));
+                    new Unconfirmed(fingerprint(content.routingKey(), properties, content.body()), new AtomicBoolean(),
+                            confirmed));
             channel().basicPublish(content.exchange(), content.routingKey(), true, properties, content.body());
         });
     }
@@ -178,7 +175,8 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     /** A return precedes its confirm but has no number. Marking every candidate can duplicate a message, but loses none. */
     private void onReturn(Return message) {
         int returned = fingerprint(message.getRoutingKey(), message.getProperties(), message.getBody());
-        List<Unconfirmed> matching = unconfirmed.values().stream().filter(each -> each.fingerprint == returned).toList();
+        List<Unconfirmed> matching =
+                unconfirmed.values().stream().filter(each -> each.fingerprint == returned).toList();
         (matching.isEmpty() ? unconfirmed.values() : matching).forEach(each -> each.returned.set(true));
     }
 
@@ -186,7 +184,8 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
         Map<Long, Unconfirmed> covered = unconfirmed.subMap(multiple ? 0 : tag, true, tag, true);
         List<Unconfirmed> all = List.copyOf(covered.values());
         covered.clear();
-        connection.post(() -> all.forEach(each -> each.confirmed.accept(each.returned.get() ? Confirmation.UNROUTABLE : result)));
+        connection.post(() -> all
+                .forEach(each -> each.confirmed.accept(each.returned.get() ? Confirmation.UNROUTABLE : result)));
     }
 
     @Override

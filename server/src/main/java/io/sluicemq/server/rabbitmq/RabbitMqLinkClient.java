@@ -18,7 +18,8 @@ public record RabbitMqLinkClient(Duration timeout) implements Amqp091LinkClient 
     private static final Codec CODEC = new Amqp091LinkCodec();
 
     @Override
-    public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Loop loop, ConnectionListener listener) {
+    public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Loop loop,
+            ConnectionListener listener) {
         RabbitMqLinkConnection connection = new RabbitMqLinkConnection(peer, loop, listener);
         connection.start(url, name, (int) timeout.toMillis(), maxBodyBytes());
         return connection;

@@ -383,7 +383,7 @@ class ServerConfigTest {
                 wrong(
                         "listeners: {amqp: {password=SECRET}}",
                         "1:20: unknown key 'password=***' in listeners.amqp: expected one of host, port, tls,"
-                                + " anonymous-user, sasl-mechanisms, trusted-proxies"),
+                                + " anonymous-user, ignore-credentials, sasl-mechanisms, trusted-proxies"),
                 wrong("Data: x", "1:1: unknown key 'Data': did you mean 'data'?"),
                 wrong(
                         "limits:\n  max_connections: 1",
@@ -397,7 +397,7 @@ class ServerConfigTest {
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
                         "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls,"
-                                + " anonymous-user, sasl-mechanisms, trusted-proxies"),
+                                + " anonymous-user, ignore-credentials, sasl-mechanisms, trusted-proxies"),
                 // TLS
                 wrong(
                         "listeners: {amqp: {tls: true}}",

@@ -35,7 +35,8 @@ class ArtemisCoreBridgeIT {
 
     @Test
     void shouldUnwrapAmqpMessagesAndDiscardResentOnes() throws Exception {
-        try (SluiceMQ broker = SluiceMQ.builder().port(0).ioThreads(1).start(); TcpProxy proxy = TcpProxy.to(broker.amqpPort())) {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).ioThreads(1).start();
+                TcpProxy proxy = TcpProxy.to(broker.amqpPort())) {
             EmbeddedActiveMQ artemis = startArtemis(proxy.port());
             try (JMSContext target = amqp(broker.amqpPort(), "guest");
                     JMSContext large = amqp(port(artemis, "large"), "ann");
@@ -58,7 +59,8 @@ class ArtemisCoreBridgeIT {
                 proxy.reset();
 
                 // The bridge sends the unconfirmed messages again first, so a duplicate would precede this one.
-                await().atMost(BridgedBroker.TIMEOUT).until(() -> artemis.getActiveMQServer().locateQueue("out").getMessageCount() == 0);
+                await().atMost(BridgedBroker.TIMEOUT)
+                        .until(() -> artemis.getActiveMQServer().locateQueue("out").getMessageCount() == 0);
                 transfer(core, consumer, "last");
             } finally {
                 artemis.stop();
@@ -68,7 +70,8 @@ class ArtemisCoreBridgeIT {
     }
 
     private static void transfer(JMSContext source, JMSConsumer consumer, String text) throws JMSException {
-        source.createProducer().setProperty("n", text.length()).setJMSType("order").send(source.createQueue("out"), text);
+        source.createProducer().setProperty("n", text.length()).setJMSType("order").send(source.createQueue("out"),
+                text);
         Message message = consumer.receive(BridgedBroker.TIMEOUT.toMillis());
         assertThat(message).isInstanceOf(TextMessage.class);
         assertThat(message.getIntProperty("n")).isEqualTo(text.length());
@@ -78,7 +81,8 @@ class ArtemisCoreBridgeIT {
     }
 
     private static JMSContext amqp(int port, String user) {
-        return new JmsConnectionFactory(user, user, "amqp://127.0.0.1:" + port + "?jms.populateJMSXUserID=true").createContext();
+        return new JmsConnectionFactory(user, user, "amqp://127.0.0.1:" + port + "?jms.populateJMSXUserID=true")
+                .createContext();
     }
 
     private static int port(EmbeddedActiveMQ artemis, String acceptor) {

@@ -221,7 +221,8 @@ final class PeerScenarios {
         peer.declare(name + "-queue");
         ConnectionFactory factory = new ConnectionFactory();
         peer.bind(name + "-queue", name, type, key);
-try (BridgedBroker link = new BridgedBroker(peer, "bridges", "guest", "topics: [" + name + "], forward: always")) {
+        try (BridgedBroker link =
+                new BridgedBroker(peer, "bridges", "guest", "topics: [" + name + "], forward: always")) {
             factory.setUri(link.broker.amqpUri(BridgedBroker.USER, BridgedBroker.USER, "/"));
             try (Connection local = factory.newConnection()) {
                 var channel = local.createChannel();

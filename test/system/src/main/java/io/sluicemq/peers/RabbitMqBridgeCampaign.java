@@ -22,9 +22,9 @@ public final class RabbitMqBridgeCampaign implements Callable<Integer> {
     private String queueType = "classic";
 
     @Option(names = "--protocol", paramLabel = "NAME", description = "amqp-1-0 or amqp-0-9-1.")
-private String protocol = "amqp-1-0";
+    private String protocol = "amqp-1-0";
 
-public static void main(String[] arguments) {
+    public static void main(String[] arguments) {
         System.exit(new CommandLine(new RabbitMqBridgeCampaign()).execute(arguments));
     }
 

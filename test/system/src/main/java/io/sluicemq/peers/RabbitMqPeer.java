@@ -27,11 +27,11 @@ final class RabbitMqPeer implements PeerBroker {
     private final List<Process> processes = new ArrayList<>();
     private final ConnectionFactory factory = new ConnectionFactory();
     private final String queueType;
-private final String protocol;
+    private final String protocol;
 
     RabbitMqPeer(String queueType, String protocol) throws IOException {
         this.queueType = queueType;
-this.protocol = protocol;
+        this.protocol = protocol;
         factory.setHost("127.0.0.1");
         factory.setPort(port);
     }
@@ -82,11 +82,11 @@ this.protocol = protocol;
     }
 
     @Override
-public String protocol() {
-return protocol;
-}
+    public String protocol() {
+        return protocol;
+    }
 
-@Override
+    @Override
     public int port() {
         return port;
     }
@@ -119,11 +119,11 @@ return protocol;
     }
 
     @Override
-public String topicAddress(String topic) {
-return "/exchanges/amq.topic/" + topic;
-}
+    public String topicAddress(String topic) {
+        return "/exchanges/amq.topic/" + topic;
+    }
 
-@Override
+    @Override
     public String queueAddress(String queue) {
         return "/queues/" + URLEncoder.encode(queue, StandardCharsets.UTF_8);
     }

@@ -122,7 +122,7 @@ final class ArtemisTranslator {
             }
         });
         settings.translate();
-defaultRoutingType();
+        defaultRoutingType();
         new ArtemisBridgeTranslator(config, this, settings).translate();
     }
 
@@ -149,12 +149,14 @@ defaultRoutingType();
         if (version2Core().isEmpty() || withoutPrefix(patterns.getFirst()).equals(patterns.getFirst())) {
             return false;
         }
-        if (patterns.stream().anyMatch(each -> literalAddresses.stream().anyMatch(name -> ImportedConfig.covers(each, name)))) {
+        if (patterns.stream()
+                .anyMatch(each -> literalAddresses.stream().anyMatch(name -> ImportedConfig.covers(each, name)))) {
             rule.approximated("also applies to the same names without jms.queue. or jms.topic.");
             return false;
         }
-        rule.skip(Kind.UNSUPPORTED, "Artemis 2 applies it only to addresses whose names include the prefix, and SluiceMQ"
-                + " removes the prefix from names; if clients use such names, remove it from the rule");
+        rule.skip(Kind.UNSUPPORTED,
+                "Artemis 2 applies it only to addresses whose names include the prefix, and SluiceMQ"
+                        + " removes the prefix from names; if clients use such names, remove it from the rule");
         return true;
     }
 
@@ -235,7 +237,7 @@ defaultRoutingType();
 
     private void address(SourceNode address) {
         String name = withoutPrefix(address.get("name").resourceName());
-literalAddresses.add(address.get("name").text());
+        literalAddresses.add(address.get("name").text());
         boolean onlyQueue = address.all("anycast/queue").size() == 1;
         address.each("anycast/queue", queue -> queue(queue, name, "anycast", onlyQueue));
         address.each("multicast/queue", queue -> queue(queue, name, "multicast", false));
@@ -255,9 +257,9 @@ literalAddresses.add(address.get("name").text());
     }
 
     private void divert(SourceNode source) {
-if (hasLiteralPrefix(source, source.get("address"))) {
-return;
-}
+        if (hasLiteralPrefix(source, source.get("address"))) {
+            return;
+        }
         for (String name : List.of("transformer", "transformer-class-name")) {
             source.find(name).ifPresent(node -> node.skip(Kind.UNSUPPORTED, "messages are diverted unchanged"));
         }
@@ -295,7 +297,7 @@ return;
         String name = withoutPrefix(queue.get("name").text());
         String address = withoutPrefix(queue.find("address").map(SourceNode::resourceName).orElse(name));
         config.clients.destination(queue, "queue", name);
-literalAddresses.add(queue.text("address", queue.get("name").text()));
+        literalAddresses.add(queue.text("address", queue.get("name").text()));
         queue(queue, address, address.equals(name) ? "anycast" : "multicast", true);
     }
 

@@ -5,7 +5,6 @@ import io.sluicemq.importer.SourceParser.Format;
 import io.sluicemq.importer.SourceParser.SourceFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -68,8 +67,9 @@ public final class ConfigImporter {
 
     /** An excerpt may consist only of settings that are known but not imported. */
     private static boolean isRecognized(SourceFile file) {
-        return (file.format() == Format.SYSCTL && file.path().toString().endsWith(".conf")) || file.root().peek().stream().anyMatch(node -> node.isSelected() || (file.format() == Format.XML
-                && SkippedSettingReasons.of(node.name(), node.location(), "").isPresent()));
+        return (file.format() == Format.SYSCTL && file.path().toString().endsWith(".conf"))
+                || file.root().peek().stream().anyMatch(node -> node.isSelected() || (file.format() == Format.XML
+                        && SkippedSettingReasons.of(node.name(), node.location(), "").isPresent()));
     }
 
     private static List<SourceNode> roots(List<SourceFile> files, Format format) {
@@ -93,7 +93,7 @@ public final class ConfigImporter {
         new ActiveMqTranslator(config, activeMq).translate();
         new QpidTranslator(config, qpid).translate();
         new RabbitMqTranslator(config, roots(files, Format.JSON)).translate();
-roots(files, Format.SYSCTL).forEach(root -> new RabbitMqConfTranslator(config, root).translate());
+        roots(files, Format.SYSCTL).forEach(root -> new RabbitMqConfTranslator(config, root).translate());
         roots(files, Format.JAAS).forEach(root -> JaasTranslator.translate(root, config));
     }
 

@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
             "",
             "Reads the XML of Artemis, HornetQ, WildFly, ActiveMQ and Qpid, RabbitMQ's",
             "definitions and rabbitmq.conf, and .properties files with users, roles or",
-"placeholder values.",
+            "placeholder values.",
             "Prints one configuration, and lists on standard error each setting that is",
             "approximated or not imported. Exit codes: 0 converted, 2 malformed input.",
             "",

@@ -78,10 +78,10 @@ final class ImportedBridge {
                 || options.find("duplex").filter(duplex -> duplex.content().equals(true)).isPresent()
                 || topics.included.stream().anyMatch(pattern -> pattern.matches(".*[*#].*"));
         if (!options.has("protocol")) {
-source.approximated(needsSluiceMq
-                ? "the other broker must be SluiceMQ, with 'link: true' for the user"
-                : "the link uses AMQP 1.0, which the other broker must accept at this URL");
-}
+            source.approximated(needsSluiceMq
+                    ? "the other broker must be SluiceMQ, with 'link: true' for the user"
+                    : "the link uses AMQP 1.0, which the other broker must accept at this URL");
+        }
         if (!options.has("user")) {
             source.approximated(
                     "the link has no credentials; add user and password unless the other broker needs none");

@@ -159,10 +159,10 @@ final class RabbitMqBridgeTranslator {
     private static String remoteTarget(SourceNode value) {
         return value.find("dest-address").map(SourceNode::text).orElseGet(() -> {
             if (value.text("dest-exchange", "").isEmpty()) {
-throw value.unsupported("a link has one target; set dest-queue or dest-exchange");
+                throw value.unsupported("a link has one target; set dest-queue or dest-exchange");
             }
-            return "/exchanges/" + PercentEncoding.encode(value.get("dest-exchange").text()) 
-+ value.findText("dest-exchange-key").map(key -> "/" + PercentEncoding.encode(key)).orElse("");
+            return "/exchanges/" + PercentEncoding.encode(value.get("dest-exchange").text())
+                    + value.findText("dest-exchange-key").map(key -> "/" + PercentEncoding.encode(key)).orElse("");
         });
     }
 

@@ -42,8 +42,10 @@ final class RabbitMqConfTranslator {
 
     void translate() {
         SettingMapping.apply(BROKER, file, config.root);
-        file.each("consumer_timeout", node -> config.addressSettings("#").option("consumer-timeout", SettingMapping.millis(node), node));
-        List<SourceNode> listeners = file.peek().stream().filter(node -> LISTENER.matcher(node.name()).matches()).toList();
+        file.each("consumer_timeout",
+                node -> config.addressSettings("#").option("consumer-timeout", SettingMapping.millis(node), node));
+        List<SourceNode> listeners =
+                file.peek().stream().filter(node -> LISTENER.matcher(node.name()).matches()).toList();
         listeners.forEach(node -> node.translate(this::listener));
         if (!listeners.isEmpty() && listeners.stream().noneMatch(node -> node.name().startsWith("listeners.tcp"))) {
             // RabbitMQ keeps its default listener beside the others.

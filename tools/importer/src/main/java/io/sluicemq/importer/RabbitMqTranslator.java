@@ -98,7 +98,8 @@ final class RabbitMqTranslator {
         }
         if (name.equals("guest")) {
             user.put("loopback-only", true);
-            source.approximated("guest can log in only from the broker's machine, unless rabbitmq.conf sets loopback_users");
+            source.approximated(
+                    "guest can log in only from the broker's machine, unless rabbitmq.conf sets loopback_users");
         }
         List<String> tags = source.all("tags").stream().flatMap(tag -> tag.words().stream()).toList();
         AdminRole.ofRabbitMqTags(tags).ifPresent(role -> user.put("role", role.label()));

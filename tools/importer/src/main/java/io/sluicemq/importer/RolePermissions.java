@@ -163,7 +163,9 @@ final class RolePermissions {
                     group.at("permissions").element("virtual-host", config.virtualHost(ImportedConfig.DEFAULT_HOST));
             for (String permission : List.of("configure", "write", "read")) {
                 List<String> patterns = rules.stream().filter(rule -> grants(rule, permission, role))
-                        .flatMap(rule -> Stream.of(QUEUES, TOPICS).flatMap(kind -> patternOf(rule, kind, permission, role))).toList();
+                        .flatMap(rule -> Stream.of(QUEUES, TOPICS)
+                                .flatMap(kind -> patternOf(rule, kind, permission, role)))
+                        .toList();
                 grant.put(permission, mergeKinds(patterns));
                 if (!patterns.isEmpty()) {
                     added.add(role);
@@ -184,8 +186,9 @@ final class RolePermissions {
         if (!rule.covers(kind)) {
             return Stream.empty();
         } else if (!rule.allows(kind, permission, role)) {
-            rule.source.approximated("role " + role + " may not create a subscription, so it does not read these topics;"
-                    + " to allow that, grant read for " + TOPICS + rule.names());
+            rule.source
+                    .approximated("role " + role + " may not create a subscription, so it does not read these topics;"
+                            + " to allow that, grant read for " + TOPICS + rule.names());
             return Stream.empty();
         }
         List<String> exceptions = rules.stream()

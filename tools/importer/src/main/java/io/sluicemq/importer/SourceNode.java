@@ -327,9 +327,9 @@ final class SourceNode {
     /** Adds the notes of this tree, and one for each outermost node that was not read. */
     void report(List<ImportNote> report) {
         if (value != null && children.isEmpty() && SourceDefaults.isDefault(name, value)) {
-return;
-}
-report.addAll(notes);
+            return;
+        }
+        report.addAll(notes);
         if (closed) {
             return;
         }

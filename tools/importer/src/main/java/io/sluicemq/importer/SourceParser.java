@@ -49,16 +49,17 @@ final class SourceParser {
         XML,
         JSON,
         JAAS,
-/** The format of rabbitmq.conf. */
-SYSCTL,
-PROPERTIES
+        /** The format of rabbitmq.conf. */
+        SYSCTL,
+        PROPERTIES
     }
 
     /** A parsed file. The children of {@code root} are its top-level elements, members or properties. */
     record SourceFile(Path path, Format format, SourceNode root) {}
 
     private static final int MAX_FILE_BYTES = 64 << 20;
-    private static final Pattern SYSCTL_LINE = Pattern.compile("\\s*(\\w[^\\s=]*)\\s*=\\s*(?:'(.*)'\\s*|([^#]*))(?:#.*)?");
+    private static final Pattern SYSCTL_LINE =
+            Pattern.compile("\\s*(\\w[^\\s=]*)\\s*=\\s*(?:'(.*)'\\s*|([^#]*))(?:#.*)?");
     private static final int MAX_INCLUDES = 1000;
     private static final String WRAPPER = "sluicemq-fragment";
 
@@ -87,14 +88,16 @@ PROPERTIES
         }
         if (format == Format.XML && !start.startsWith("<")) {
             parser.error(1,
-                    start.isEmpty() ? "the file is empty" : "expected XML, a JSON object or a .properties or rabbitmq.conf file");
+                    start.isEmpty()
+                            ? "the file is empty"
+                            : "expected XML, a JSON object or a .properties or rabbitmq.conf file");
         }
         SourceNode root =
                 SourceNode.document(file.toString(), format == Format.XML || format == Format.JAAS ? properties : null);
         switch (format) {
             case PROPERTIES -> parser.properties(bytes, root);
             case SYSCTL -> parser.sysctl(bytes, root);
-case JSON -> parser.json(bytes, root);
+            case JSON -> parser.json(bytes, root);
             case JAAS -> parser.jaas(bytes, root);
             case XML -> parser.xml(bytes, root);
         }
@@ -191,7 +194,8 @@ case JSON -> parser.json(bytes, root);
         for (int i = 0; i < lines.size(); i++) {
             Matcher setting = SYSCTL_LINE.matcher(lines.get(i));
             if (setting.matches()) {
-                settings.put(setting.group(1), Map.entry(line(i + 1), setting.group(2) == null ? setting.group(3).strip() : setting.group(2)));
+                settings.put(setting.group(1),
+                        Map.entry(line(i + 1), setting.group(2) == null ? setting.group(3).strip() : setting.group(2)));
             } else if (hasSetting(lines.get(i))) {
                 error(i + 1, "expected KEY = VALUE");
             }

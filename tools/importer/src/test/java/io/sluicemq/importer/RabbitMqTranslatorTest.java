@@ -139,7 +139,8 @@ class RabbitMqTranslatorTest extends ImportFixture {
                  "parameters": [{"component": "shovel", "name": "lost", "value": {"src-exchange": "x"}}]}
                 """);
 
-        assertThat(result.notes()).extracting(ImportNote::setting).startsWith("parameters[lost]", "queues[s]", "queues[q]");
+        assertThat(result.notes()).extracting(ImportNote::setting).startsWith("parameters[lost]", "queues[s]",
+                "queues[q]");
     }
 
     @Test

@@ -65,7 +65,8 @@ public final class DefinitionsHttpRoutes {
                         exclusive(call -> new DefinitionsImport(broker, server, users, call,
                                 call.administeredVirtualHost())
                                 .run())),
-                HttpRoute.get("/api/parameters", AdminRole.MONITOR, "Operator policies, vhost limits, shovels and upstreams",
+                HttpRoute.get("/api/parameters", AdminRole.MONITOR,
+                        "Operator policies, vhost limits, shovels and upstreams",
                         call -> ApiResponse.of(parameters(call, call.administeredVirtualHosts()))));
     }
 
@@ -162,9 +163,9 @@ public final class DefinitionsHttpRoutes {
                     .forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
                             PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
             if (call.login().hasRole(AdminRole.ADMINISTRATOR)) {
-server.provisioning().linkParameters(host).forEach(each -> all.add(LinkParameterHttpRoutes.json(each)));
-}
-Map<String, Long> ofHost = limits.getOrDefault(host, Map.of());
+                server.provisioning().linkParameters(host).forEach(each -> all.add(LinkParameterHttpRoutes.json(each)));
+            }
+            Map<String, Long> ofHost = limits.getOrDefault(host, Map.of());
             if (!ofHost.isEmpty()) {
                 all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(ofHost)));
             }

@@ -410,7 +410,7 @@ final class DefinitionsImport {
                     item.withBody(ApiJson.map(item.arguments("value"))), host(item), item.text("name"), true));
             case LinkParameter.SHOVEL, LinkParameter.UPSTREAM -> settings.linkParameters()
                     .add(new LinkParameter(host(item), component, item.text("name"), item.arguments("value")));
-default -> throw ApiException.badRequest("the component '" + component + "' of '" + item.text("name", "")
+            default -> throw ApiException.badRequest("the component '" + component + "' of '" + item.text("name", "")
                     + "' is not supported");
         }
     }

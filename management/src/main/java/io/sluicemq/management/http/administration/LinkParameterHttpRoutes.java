@@ -23,7 +23,8 @@ public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
         String one = all + "/{vhost}/{name}";
         AdminRole role = AdminRole.ADMINISTRATOR;
         return List.of(
-                HttpRoute.get(all, role, "The parameters of the component", call -> list(call.administeredVirtualHosts())),
+                HttpRoute.get(all, role, "The parameters of the component",
+                        call -> list(call.administeredVirtualHosts())),
                 HttpRoute.get(all + "/{vhost}", role, "The parameters of the component in a virtual host",
                         call -> list(List.of(call.administeredVirtualHost()))),
                 HttpRoute.get(one, role, "A parameter", call -> ApiResponse.of(json(require(call)))),
@@ -41,7 +42,8 @@ public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
     }
 
     private Optional<LinkParameter> find(ApiRequest call) {
-        return parameters(call.administeredVirtualHost()).filter(each -> each.name().equals(call.path("name"))).findFirst();
+        return parameters(call.administeredVirtualHost()).filter(each -> each.name().equals(call.path("name")))
+                .findFirst();
     }
 
     private LinkParameter require(ApiRequest call) {
@@ -49,7 +51,8 @@ public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
     }
 
     static ObjectNode json(LinkParameter parameter) {
-        return DefinitionsHttpRoutes.parameter(parameter.virtualHost(), parameter.component(), parameter.name(), ApiJson.map(parameter.value()));
+        return DefinitionsHttpRoutes.parameter(parameter.virtualHost(), parameter.component(), parameter.name(),
+                ApiJson.map(parameter.value()));
     }
 
     private ApiResponse put(ApiRequest call) {

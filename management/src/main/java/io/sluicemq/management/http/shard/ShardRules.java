@@ -40,7 +40,7 @@ public final class ShardRules {
         LIMIT("PUT vhost-limits/.*"),
         /** Every shard has a copy of the answer. */
         SETTINGS("GET (([a-z-]*permissions|vhost-limits|[a-z-]*policies|parameters|users)(/.*)?"
-+ "|vhosts/_/[a-z-]*permissions)"),
+                + "|vhosts/_/[a-z-]*permissions)"),
         /** The handler queries the shards itself. */
         HANDLER("GET (shards|definitions)|POST queues/_/_/(count|move|copy|retry|delete|deliver)"),
         /** A paged list of what has a part on each shard. */

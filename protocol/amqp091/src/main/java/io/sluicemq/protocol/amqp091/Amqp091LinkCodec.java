@@ -70,9 +70,11 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
             throw new IllegalArgumentException(metadata.error());
         }
         Stream<String> earlier = properties.header(PATH) instanceof String path
-                ? CommaSeparatedList.split(path).stream().filter(node -> node.getBytes(UTF_8).length <= MAX_NODE_BYTES).limit(MAX_EARLIER_NODES)
+                ? CommaSeparatedList.split(path).stream().filter(node -> node.getBytes(UTF_8).length <= MAX_NODE_BYTES)
+                        .limit(MAX_EARLIER_NODES)
                 : Stream.empty();
-        return new Message(format(), content.exchange(), content.routingKey(), metadata.ccKeys(), metadata.header(), content.body(),
+        return new Message(format(), content.exchange(), content.routingKey(), metadata.ccKeys(), metadata.header(),
+                content.body(),
                 properties.persistent(), properties.priority(), metadata.ttlMillis(), null)
                 .group(metadata.group()).forwarded(Stream.concat(earlier, Stream.of(peerNode)).toList(), List.of());
     }

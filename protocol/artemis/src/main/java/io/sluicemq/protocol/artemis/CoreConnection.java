@@ -80,11 +80,12 @@ final class CoreConnection extends ProtocolConnection {
     /** Whether a session has claimed the client ID of the client's previous connection. */
     boolean clientIdRestored;
 
-    CoreConnection(TransportConnection transport, ProtocolContext context, CoreClusterView cluster, @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders) {
+    CoreConnection(TransportConnection transport, ProtocolContext context, CoreClusterView cluster,
+            @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders) {
         super(transport, context, LOG);
         this.context = context;
         this.cluster = cluster;
-this.amqpDecoders = amqpDecoders;
+        this.amqpDecoders = amqpDecoders;
         this.login = new LoginSequence(this, context.broker(), context.authenticator());
         setTimeToLive(DEFAULT_TTL_MILLIS);
         // A client that has reconnected may still acknowledge the IDs of its previous connection.

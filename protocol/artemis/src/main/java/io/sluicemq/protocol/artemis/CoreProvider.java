@@ -27,7 +27,7 @@ public final class CoreProvider implements ProtocolProvider {
     /** @param amqpDecoders decode the AMQP 1.0 messages that a Core bridge embeds; null to refuse those */
     public CoreProvider(CoreClusterView cluster, @Nullable Supplier<EmbeddedMessageDecoder> amqpDecoders) {
         this.cluster = cluster;
-this.amqpDecoders = amqpDecoders;
+        this.amqpDecoders = amqpDecoders;
     }
 
     /** Translates a filter in Artemis' syntax to a JMS selector. */
@@ -42,6 +42,7 @@ this.amqpDecoders = amqpDecoders;
 
     @Override
     public Protocol create(ProtocolContext context) {
-        return new SignatureProtocol(NAME, 0, SIGNATURES, transport -> new CoreConnection(transport, context, cluster, amqpDecoders));
+        return new SignatureProtocol(NAME, 0, SIGNATURES,
+                transport -> new CoreConnection(transport, context, cluster, amqpDecoders));
     }
 }

@@ -332,7 +332,7 @@ final class CoreSendHandler {
         forgetLargeHeader();
         largeBody.body.release();
         regularBody.body.release();
-extractedBody.release();
+        extractedBody.release();
         removeProducers(_ -> true);
         checkComplete();
     }

@@ -71,7 +71,8 @@ final class EmbeddedMessageReader implements BodyReader.Listener, BodyWriter.Lis
     private long expiresAtMillis;
 
     /** @param done receives the error or null, once, and must release the {@link #body} */
-    EmbeddedMessageReader(CoreSession session, IncomingCoreMessage outer, StoredBody source, EmbeddedMessageDecoder decoder,
+    EmbeddedMessageReader(CoreSession session, IncomingCoreMessage outer, StoredBody source,
+            EmbeddedMessageDecoder decoder,
             Consumer<@Nullable CoreError> done) {
         this.session = session;
         this.outer = outer;
@@ -249,7 +250,9 @@ final class EmbeddedMessageReader implements BodyReader.Listener, BodyWriter.Lis
 
     byte routingType() {
         RoutingType type = decoder.routingType();
-        return type == null ? CoreHeader.UNSPECIFIED : type == RoutingType.ANYCAST ? CoreHeader.ANYCAST : CoreHeader.MULTICAST;
+        return type == null
+                ? CoreHeader.UNSPECIFIED
+                : type == RoutingType.ANYCAST ? CoreHeader.ANYCAST : CoreHeader.MULTICAST;
     }
 
     Message toMessage(String exchange, String routingKey, long nowMillis) {

@@ -26,7 +26,7 @@ record ConnectPacket(
         String name = DataTypeCodec.readString(in);
         int level = in.readUnsignedByte();
         int version = level & ~BRIDGE;
-require(name.equals("MQTT") ? version == 4 || level == 5 : name.equals("MQIsdp") && version == 3,
+        require(name.equals("MQTT") ? version == 4 || level == 5 : name.equals("MQIsdp") && version == 3,
                 ReasonCode.UNSUPPORTED_VERSION, "the protocol version is not supported");
         return level;
     }

@@ -215,8 +215,8 @@ final class MqttDecoder implements BodyAssembler.Listener {
         switch (type) {
             case Packet.CONNECT -> {
                 int level = ConnectPacket.readLevel(in);
-bridge = (level & ConnectPacket.BRIDGE) != 0;
-connection.setVersion(level & ~ConnectPacket.BRIDGE);
+                bridge = (level & ConnectPacket.BRIDGE) != 0;
+                connection.setVersion(level & ~ConnectPacket.BRIDGE);
                 ConnectPacket connect = ConnectPacket.read(connection.version(), in);
                 requireEnd(in);
                 connection.onConnect(connect);
@@ -252,7 +252,8 @@ connection.setVersion(level & ~ConnectPacket.BRIDGE);
             int options = subscribe ? in.readUnsignedByte() : 0;
             require(options < (connection.isVersion5() ? 0x40 : 3), MALFORMED, "reserved options are set");
             if (bridge && subscribe) {
-                options |= MqttSubscriptions.RETAIN_AS_PUBLISHED | (text.startsWith("$share/") ? 0 : MqttSubscriptions.NO_LOCAL);
+                options |= MqttSubscriptions.RETAIN_AS_PUBLISHED
+                        | (text.startsWith("$share/") ? 0 : MqttSubscriptions.NO_LOCAL);
             }
             Subscription filter = TopicNames.parseFilter(text, id << Byte.SIZE | options);
             require((options & 3) < 3 && options < 0x30

@@ -156,7 +156,8 @@ final class ConsumerSource extends CreditedConsumer {
     @Override
     protected long send(Delivery delivery) {
         Message message = delivery.message();
-        ForeignMessageCache.Converted<OpenWireHeader> converted = OpenWireConverter.withRedeliveryDelay(OpenWireConverter.toOpenWire(message), delivery);
+        ForeignMessageCache.Converted<OpenWireHeader> converted =
+                OpenWireConverter.withRedeliveryDelay(OpenWireConverter.toOpenWire(message), delivery);
         long id = connection.newDeliveryId();
         OpenWireHeader header = converted.header();
         if (!(message.format() instanceof OpenWireMessageFormat)) {

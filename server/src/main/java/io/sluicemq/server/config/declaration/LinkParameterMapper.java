@@ -32,7 +32,8 @@ public final class LinkParameterMapper {
 
     static final String UPSTREAM_SET = "federation-upstream-set";
 
-    private static final Pattern AMQP_URI = Pattern.compile("(amqps?://)(?:([^:@/]*)(?::([^@/]*))?@)?([^@/?]*)(?:/([^/?]*))?");
+    private static final Pattern AMQP_URI =
+            Pattern.compile("(amqps?://)(?:([^:@/]*)(?::([^@/]*))?@)?([^@/?]*)(?:/([^/?]*))?");
     private static final int MAX_HOPS = 16;
     private static final int MAX_PREFETCH = 65_535;
     private static final long SHOVEL_WINDOW_BYTES = 1 << 20;
@@ -43,7 +44,8 @@ public final class LinkParameterMapper {
     /** @param url null for this broker */
     private record Endpoint(@Nullable BridgeUrl url, String user, String password, String virtualHost) {}
 
-    private record PolicySelection(VirtualHostPolicies policies, String upstream, Map<String, Object> queueArguments) implements FederatedResources {
+    private record PolicySelection(VirtualHostPolicies policies, String upstream, Map<String, Object> queueArguments)
+            implements FederatedResources {
 
         @Override
         public boolean includesQueue(QueueSpec queue) {
@@ -57,7 +59,8 @@ public final class LinkParameterMapper {
 
         private boolean namesUpstream(List<AddressPolicy> applied) {
             return applied.stream().map(each -> each.source().definition())
-                    .anyMatch(keys -> keys.containsKey(UPSTREAM_SET) || upstream.equals(keys.get(LinkParameter.UPSTREAM)));
+                    .anyMatch(keys -> keys.containsKey(UPSTREAM_SET)
+                            || upstream.equals(keys.get(LinkParameter.UPSTREAM)));
         }
     }
 
@@ -76,7 +79,8 @@ public final class LinkParameterMapper {
             LinkParameterMapper mapper = new LinkParameterMapper(parameter);
             DeclarationConfigKeys.POLICY_NAME.parseArgument(parameter.name());
             mapper.accept("ack-mode", "on-confirm", "on-publish", "no-ack"); // confirms satisfy all three
-            BridgeConfig link = parameter.component().equals(LinkParameter.SHOVEL) ? mapper.shovel() : mapper.upstream(policies);
+            BridgeConfig link =
+                    parameter.component().equals(LinkParameter.SHOVEL) ? mapper.shovel() : mapper.upstream(policies);
             require(mapper.unread.isEmpty(), "these keys are not supported here: " + mapper.unread.keySet());
             return link;
         } catch (IllegalArgumentException e) {
@@ -94,12 +98,16 @@ public final class LinkParameterMapper {
         require(local.url == null && local.virtualHost.equals(parameter.virtualHost()),
                 "expected one URI without a host, and with the parameter's virtual host");
         String queue = text(pulls ? "dest-queue" : "src-queue");
-        require(!queue.isEmpty() && !WildcardPattern.hasWildcardCharacter(queue) && WildcardPattern.validate(queue).isEmpty(),
+        require(!queue.isEmpty() && !WildcardPattern.hasWildcardCharacter(queue)
+                && WildcardPattern.validate(queue).isEmpty(),
                 "expected a queue at the local end, whose name has no wildcard");
         int prefetch = number("src-prefetch-count", number("prefetch-count", 1000, MAX_PREFETCH), MAX_PREFETCH);
-        var policy = new BridgePolicy(pulls ? BridgePolicy.Mode.FEDERATION : BridgePolicy.Mode.BRIDGE_ALWAYS, List.of(queue),
-                List.of(), List.of(), BridgePolicy.DispatchType.ALWAYS_SYNC, pulls ? SHOVEL_WINDOW_BYTES : 0, prefetch, false, MAX_HOPS);
-        return new BridgeConfig(name(), parameter.virtualHost(), peer(pulls ? from : to, address(pulls ? "src" : "dest")), policy, null, pulls, null);
+        var policy =
+                new BridgePolicy(pulls ? BridgePolicy.Mode.FEDERATION : BridgePolicy.Mode.BRIDGE_ALWAYS, List.of(queue),
+                        List.of(), List.of(), BridgePolicy.DispatchType.ALWAYS_SYNC, pulls ? SHOVEL_WINDOW_BYTES : 0,
+                        prefetch, false, MAX_HOPS);
+        return new BridgeConfig(name(), parameter.virtualHost(),
+                peer(pulls ? from : to, address(pulls ? "src" : "dest")), policy, null, pulls, null);
     }
 
     private String address(String end) {
@@ -109,7 +117,8 @@ public final class LinkParameterMapper {
         String exchange = text(end + "-exchange");
         String key = text(end + "-exchange-key");
         require(!exchange.isEmpty(), "expected " + end + "-queue or " + end + "-exchange");
-        return "/exchanges/" + PercentEncoding.encode(exchange) + (key.isEmpty() ? "" : "/" + PercentEncoding.encode(key));
+        return "/exchanges/" + PercentEncoding.encode(exchange)
+                + (key.isEmpty() ? "" : "/" + PercentEncoding.encode(key));
     }
 
     private BridgeConfig upstream(VirtualHostPolicies policies) {
@@ -122,15 +131,19 @@ public final class LinkParameterMapper {
             }
         }
         var policy = new BridgePolicy(BridgePolicy.Mode.FEDERATION, List.of("#"), List.of(), List.of(),
-                BridgePolicy.DispatchType.ALWAYS_SYNC, 0, number("prefetch-count", 1000, MAX_PREFETCH), false, number("max-hops", 1, MAX_HOPS));
+                BridgePolicy.DispatchType.ALWAYS_SYNC, 0, number("prefetch-count", 1000, MAX_PREFETCH), false,
+                number("max-hops", 1, MAX_HOPS));
         unread.remove("trust-user-id"); // a link always keeps the user ID
         return new BridgeConfig(name(), parameter.virtualHost(),
-                peer(endpoints("uri"), queue.isEmpty() ? null : "/queues/" + PercentEncoding.encode(queue)), policy, null, false,
+                peer(endpoints("uri"), queue.isEmpty() ? null : "/queues/" + PercentEncoding.encode(queue)), policy,
+                null, false,
                 new PolicySelection(policies, parameter.name(), Map.copyOf(arguments)));
     }
 
     private String name() {
-        String name = String.join(":", parameter.component(), parameter.virtualHost(), PercentEncoding.encode(parameter.name())).replace(" ", "%20");
+        String name = String
+                .join(":", parameter.component(), parameter.virtualHost(), PercentEncoding.encode(parameter.name()))
+                .replace(" ", "%20");
         require(name.getBytes(UTF_8).length <= NameOptionType.MAX_NAME_BYTES, "the name is too long");
         return name;
     }
@@ -142,8 +155,10 @@ public final class LinkParameterMapper {
             require(each.equals(new Endpoint(each.url, first.user, first.password, first.virtualHost)),
                     "expected the same credentials and virtual host in all URIs of a list");
         }
-        return new BridgePeerConfig(all.stream().map(each -> requireNonNull(each.url)).toList(), first.user, first.password,
-                BridgeTlsConfig.DEFAULT, first.virtualHost, address, Duration.ofSeconds(number("reconnect-delay", 5, 86_400)), true);
+        return new BridgePeerConfig(all.stream().map(each -> requireNonNull(each.url)).toList(), first.user,
+                first.password,
+                BridgeTlsConfig.DEFAULT, first.virtualHost, address,
+                Duration.ofSeconds(number("reconnect-delay", 5, 86_400)), true);
     }
 
     private List<Endpoint> endpoints(String key) {
@@ -155,7 +170,8 @@ public final class LinkParameterMapper {
             require(uri.matches(), problem);
             BridgeUrl url = BridgeUrl.parse(uri.group(1) + uri.group(4)).orElse(null);
             require(url != null || uri.group(4).isEmpty(), problem);
-            return new Endpoint(url, decode(uri.group(2), "guest"), decode(uri.group(3), "guest"), decode(uri.group(5), "/"));
+            return new Endpoint(url, decode(uri.group(2), "guest"), decode(uri.group(3), "guest"),
+                    decode(uri.group(5), "/"));
         }).toList();
     }
 
@@ -171,13 +187,15 @@ public final class LinkParameterMapper {
 
     private void accept(String key, String... choices) {
         String value = text(key);
-        require(value.isEmpty() || List.of(choices).contains(value), "invalid " + key + ": expected " + String.join(" or ", choices));
+        require(value.isEmpty() || List.of(choices).contains(value),
+                "invalid " + key + ": expected " + String.join(" or ", choices));
     }
 
     /** Tools send 0 for a number that is not set. */
     private int number(String key, int otherwise, int max) {
         String value = "0" + text(key);
-        require(value.matches("\\d{1,18}") && Long.parseLong(value) <= max, "invalid " + key + ": expected 0 to " + max);
+        require(value.matches("\\d{1,18}") && Long.parseLong(value) <= max,
+                "invalid " + key + ": expected 0 to " + max);
         return Integer.parseInt(value) == 0 ? otherwise : Integer.parseInt(value);
     }
 

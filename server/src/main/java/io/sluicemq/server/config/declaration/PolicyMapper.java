@@ -40,7 +40,7 @@ public final class PolicyMapper {
     private static final Set<String> OTHERS = Set.of("dead-letter-strategy", "consumer-timeout");
 
     private static final Set<String> FEDERATION = Set.of(LinkParameter.UPSTREAM, LinkParameterMapper.UPSTREAM_SET);
-private static final Set<String> WITHOUT_EFFECT = Set.of(
+    private static final Set<String> WITHOUT_EFFECT = Set.of(
             "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "target-group-size",
             "max-in-memory-length", "max-in-memory-bytes", "ha-mode", "ha-params", "ha-sync-mode", "ha-sync-batch-size",
             "ha-promote-on-shutdown", "ha-promote-on-failure");
@@ -86,10 +86,11 @@ private static final Set<String> WITHOUT_EFFECT = Set.of(
                     throw new IllegalArgumentException("an operator policy cannot set '" + key + "'");
                 }
                 if (!FEDERATION.contains(key)) {
-arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
-} else if (key.equals(LinkParameter.UPSTREAM) ? !(value instanceof String) : !value.equals("all")) {
-throw new IllegalArgumentException("invalid " + key + ": expected the name of an upstream, or the set 'all'");
-}
+                    arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
+                } else if (key.equals(LinkParameter.UPSTREAM) ? !(value instanceof String) : !value.equals("all")) {
+                    throw new IllegalArgumentException(
+                            "invalid " + key + ": expected the name of an upstream, or the set 'all'");
+                }
             }
         });
         // The exchange for a dead-letter routing key may come from the queue's own arguments.

@@ -35,7 +35,7 @@ public record StoredSettings(
         Map<String, Map<String, String>> addressSettings,
         Map<String, Map<String, String>> virtualHostLimits,
         List<PolicyDefinition> policies,
-@JsonInclude(JsonInclude.Include.NON_EMPTY) List<LinkParameter> linkParameters) {
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<LinkParameter> linkParameters) {
     public static final String FILE = "settings.json";
 
     private static final int FORMAT = 1;
@@ -66,7 +66,7 @@ public record StoredSettings(
             }
             // Earlier versions did not write these fields.
             json.withArrayProperty("policies");
-json.withArrayProperty("link-parameters");
+            json.withArrayProperty("link-parameters");
             json.path("virtual-hosts").forEach(host -> {
                 if (host instanceof ObjectNode fields && !fields.has(DEFAULT_QUEUE_TYPE)) {
                     fields.put(DEFAULT_QUEUE_TYPE, VirtualHostMetadata.CLASSIC);
@@ -84,7 +84,8 @@ json.withArrayProperty("link-parameters");
 
     public StoredSettings copy() {
         return new StoredSettings(format, configuration.deepCopy(), new LinkedHashMap<>(virtualHosts),
-                copyOf(addressSettings), copyOf(virtualHostLimits), new ArrayList<>(policies), new ArrayList<>(linkParameters));
+                copyOf(addressSettings), copyOf(virtualHostLimits), new ArrayList<>(policies),
+                new ArrayList<>(linkParameters));
     }
 
     private static Map<String, Map<String, String>> copyOf(Map<String, Map<String, String>> overrides) {

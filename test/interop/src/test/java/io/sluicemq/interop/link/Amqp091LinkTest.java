@@ -15,7 +15,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.snakeyaml.engine.v2.nodes.Node;
 
 /** Links over AMQP 0-9-1. A second SluiceMQ stands in for RabbitMQ, which {@code test/run rabbitmq-links} uses. */
 @Tag("full")
@@ -86,14 +85,16 @@ class Amqp091LinkTest extends LinkedBrokers {
     void shouldKeepWhatThePeerRoutesToNoQueue() throws Exception {
         Node old = start("old", "").declare("audit", "direct");
         old.channel.queueBind("direct", "amq.direct", "bound");
-        Node node = start("new", link("bridges", old.port(), "topics: [amq.fanout, amq.direct], forward: always, prefetch-size: 1"));
+        Node node = start("new",
+                link("bridges", old.port(), "topics: [amq.fanout, amq.direct], forward: always, prefetch-size: 1"));
         for (int i = 0; i < 10; i++) {
             node.channel.basicPublish("amq.fanout", "key", null, Node.body(i));
             node.channel.basicPublish("amq.direct", "unbound", null, Node.body(i));
             node.channel.basicPublish("amq.direct", "bound", null, Node.body(i));
         }
         old.consume("direct", 10, true).awaitInOrder(10);
-        eventually(() -> assertThat(node.status().links()).hasSize(2).allMatch(link -> link.state() == BridgeState.REFUSED));
+        eventually(() -> assertThat(node.status().links()).hasSize(2)
+                .allMatch(link -> link.state() == BridgeState.REFUSED));
 
         old.channel.queueBind("audit", "amq.fanout", "");
 
@@ -123,7 +124,8 @@ class Amqp091LinkTest extends LinkedBrokers {
         TestCertificates certificates = TestCertificates.in(directory);
         Node old = start("old", "listeners: {amqp: {port: 0}, amqps: {port: 0, tls: {certificate: '%s', key: '%s'}}}"
                 .formatted(certificates.certificate("server"), certificates.key("server"))).declare("q");
-        String yaml = link("bridges", old.broker.port("amqps"), "queues: [q], forward: always%s").replace("amqp://", "amqps://");
+        String yaml = link("bridges", old.broker.port("amqps"), "queues: [q], forward: always%s").replace("amqp://",
+                "amqps://");
         Node node = start("new", yaml.formatted(""));
         node.publish("q", 0, 1);
         eventually(() -> assertThat(node.status().reason()).contains("certification path"));

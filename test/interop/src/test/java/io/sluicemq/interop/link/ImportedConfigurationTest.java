@@ -303,11 +303,13 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
     @Test
     void shouldAcceptAnyCredentialsAndMulticastLikeAnOpenArtemis() throws Exception {
-        Node node = start("a", imported("<configuration><core><security-enabled>false</security-enabled></core></configuration>"));
+        Node node = start("a",
+                imported("<configuration><core><security-enabled>false</security-enabled></core></configuration>"));
         String server = "://127.0.0.1:" + node.port();
         closing(CoreClient.ARTEMIS.connect(node.port(), "any", "thing", Map.of())).start();
         closing(new ActiveMQConnectionFactory("tcp" + server).createConnection("any", "")).start();
-        var connection = closing(Client.create()).connect("127.0.0.1", node.port(), new ConnectionOptions().user("any").password("thing"));
+        var connection = closing(Client.create()).connect("127.0.0.1", node.port(),
+                new ConnectionOptions().user("any").password("thing"));
         var first = connection.openReceiver("new").openFuture().get();
         var second = connection.openReceiver("new").openFuture().get();
 
@@ -323,7 +325,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
                 <redeliveryPlugin><redeliveryPolicy queue="q" maximumRedeliveries="2" initialRedeliveryDelay="10"/></redeliveryPlugin>
                 """));
         Connection connection = closing(new ActiveMQConnectionFactory(
-                "tcp://127.0.0.1:" + node.port() + "?jms.redeliveryPolicy.maximumRedeliveries=0").createConnection("guest", "guest"));
+                "tcp://127.0.0.1:" + node.port() + "?jms.redeliveryPolicy.maximumRedeliveries=0")
+                .createConnection("guest", "guest"));
         connection.start();
         Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
         session.createProducer(session.createQueue("q")).send(session.createTextMessage("fails"));

@@ -11,7 +11,6 @@ import java.net.http.HttpResponse;
 import java.util.Base64;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.snakeyaml.engine.v2.nodes.Node;
 
 /** RabbitMQ's parameters API, with the bodies that Terraform's provider sends. */
 @Tag("full")
@@ -21,10 +20,15 @@ class LinkParametersTest extends LinkedBrokers {
 
     private static String call(Node node, String method, String path, String body, int status) throws Exception {
         try (HttpClient http = HttpClient.newHttpClient()) {
-            var response = http.send(HttpRequest.newBuilder(URI.create(node.broker.httpUri().orElseThrow().toString()).resolve("/api/" + path))
-                    .header("Authorization", "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)))
-                    .header("Content-Type", "application/json")
-                    .method(method, HttpRequest.BodyPublishers.ofString(body.replace('\'', '"'))).build(), HttpResponse.BodyHandlers.ofString());
+            var response = http.send(
+                    HttpRequest
+                            .newBuilder(
+                                    URI.create(node.broker.httpUri().orElseThrow().toString()).resolve("/api/" + path))
+                            .header("Authorization",
+                                    "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(UTF_8)))
+                            .header("Content-Type", "application/json")
+                            .method(method, HttpRequest.BodyPublishers.ofString(body.replace('\'', '"'))).build(),
+                    HttpResponse.BodyHandlers.ofString());
             assertThat(response.statusCode()).as(response.body()).isEqualTo(status);
             return response.body();
         }
@@ -35,7 +39,8 @@ class LinkParametersTest extends LinkedBrokers {
         Node other = start("other", "").declare("from", "to");
         Node first = start("a", HTTP);
         String uri = "amqp://guest:guest@127.0.0.1:" + other.port();
-        String shovel = """
+        String shovel =
+                """
                 {'value': {'src-uri': ['%s'], 'src-queue': '%s', 'dest-uri': ['%s'], 'dest-queue': '%s', 'ack-mode': 'on-confirm',
                  'src-protocol': 'amqp091', 'dest-protocol': 'amqp091', 'reconnect-delay': 1, 'src-delete-after': 'never'}}""";
         call(first, "PUT", "parameters/shovel/%2F/in", shovel.formatted(uri, "from", "amqp://", "in"), 201);
@@ -65,7 +70,8 @@ class LinkParametersTest extends LinkedBrokers {
                 {'component': 'federation-upstream', 'vhost': '/', 'name': 'up', 'value': {'uri': ['amqp://127.0.0.1:%d'],
                  'expires': 3600000, 'message-ttl': 0, 'max-hops': 1, 'trust-user-id': false, 'exchange': '', 'queue': ''}}
                 """.formatted(other.port()), 201);
-        call(node, "PUT", "policies/%2F/p", "{'pattern': '^(jobs|amq)', 'definition': {'federation-upstream': 'up'}}", 201);
+        call(node, "PUT", "policies/%2F/p", "{'pattern': '^(jobs|amq)', 'definition': {'federation-upstream': 'up'}}",
+                201);
         node.declare("jobs", "local");
         node.channel.queueBind("local", "amq.topic", "eu.#");
         node.channel.queueBind("local", "amq.fanout", "");

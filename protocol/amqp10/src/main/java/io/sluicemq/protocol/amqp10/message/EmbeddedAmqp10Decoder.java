@@ -24,7 +24,8 @@ public final class EmbeddedAmqp10Decoder implements EmbeddedMessageDecoder {
         bodyPart = ByteBuffer.allocate(0);
         assembler.add(piece.array(), piece.arrayOffset() + piece.position(), piece.remaining(), parser);
         if (assembler.headBytes() > TransferAssembler.MAX_HEAD_BYTES) {
-            throw new IllegalArgumentException("the sections before the body exceed " + TransferAssembler.MAX_HEAD_BYTES + " bytes");
+            throw new IllegalArgumentException(
+                    "the sections before the body exceed " + TransferAssembler.MAX_HEAD_BYTES + " bytes");
         }
         return bodyPart;
     }
@@ -48,7 +49,8 @@ public final class EmbeddedAmqp10Decoder implements EmbeddedMessageDecoder {
             int value = EncodedValueReader.end(head, at + 1);
             int end = EncodedValueReader.end(head, value);
             switch (EncodedValueReader.section(head, at)) {
-                case MessageSectionCode.PROPERTIES -> Amqp10MessageEncoder.copyPropertiesWithout(MessageSectionCode.USER_ID, head, value, out);
+                case MessageSectionCode.PROPERTIES ->
+                    Amqp10MessageEncoder.copyPropertiesWithout(MessageSectionCode.USER_ID, head, value, out);
                 case MessageSectionCode.APPLICATION_PROPERTIES -> {
                     int map = out.copy(head, at, value).open(Amqp10TypeCode.MAP_32);
                     out.close(map, Amqp10MessageEncoder.copyEntries(

@@ -23,7 +23,8 @@ public final class ForeignMessageCodec {
      * @param keepUserId false if the peer rejects the user-id of another user
      */
     public static void encode(
-            Delivery delivery, List<String> path, @Nullable String to, boolean keepUserId, long nowMillis, Amqp10MessageEncoder encoder) {
+            Delivery delivery, List<String> path, @Nullable String to, boolean keepUserId, long nowMillis,
+            Amqp10MessageEncoder encoder) {
         encoder.prepare(delivery, nowMillis).rewriteHead((head, out) -> {
             int annotations = skip(head, 0, MessageSectionCode.HEADER);
             int properties = skip(head, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
@@ -33,7 +34,8 @@ public final class ForeignMessageCodec {
             out.symbol(PATH).string(CommaSeparatedList.join(path)).close(map, kept + 2);
             int rest = keepUserId && to == null ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
             if (to != null) {
-                writeProperties(head, rest > properties ? EncodedValueReader.end(head, properties + 1) : -1, to, keepUserId, out);
+                writeProperties(head, rest > properties ? EncodedValueReader.end(head, properties + 1) : -1, to,
+                        keepUserId, out);
             } else if (rest > properties) {
                 Amqp10MessageEncoder.copyPropertiesWithout(
                         MessageSectionCode.USER_ID, head, EncodedValueReader.end(head, properties + 1), out);
@@ -43,7 +45,8 @@ public final class ForeignMessageCodec {
     }
 
     /** @param original the offset of the message's own properties, or -1 */
-    private static void writeProperties(byte[] head, int original, String to, boolean keepUserId, Amqp10ValueWriter out) {
+    private static void writeProperties(byte[] head, int original, String to, boolean keepUserId,
+            Amqp10ValueWriter out) {
         out.section(MessageSectionCode.PROPERTIES);
         int list = out.open(Amqp10TypeCode.LIST_32);
         for (int field = 0; field < MessageSectionCode.PROPERTIES_FIELDS; field++) {

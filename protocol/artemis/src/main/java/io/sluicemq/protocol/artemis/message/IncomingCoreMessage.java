@@ -53,6 +53,7 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
                 CoreConverter.withOriginalCorrelation(kept).bytes(), body, header.durable(), header.priority(), ttl,
                 publisher);
         message.notBefore(JmsRules.deliverAt(header.property(CoreHeader.SCHEDULED_DELIVERY), nowMillis));
-        return message.group(header.group()).duplicateId(DuplicateId.ofHeader(bridgeId != null ? bridgeId : header.property(DuplicateId.HEADER)));
+        return message.group(header.group())
+                .duplicateId(DuplicateId.ofHeader(bridgeId != null ? bridgeId : header.property(DuplicateId.HEADER)));
     }
 }
