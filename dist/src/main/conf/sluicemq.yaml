@@ -61,6 +61,8 @@ listeners:
     # User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,
     # they are refused.
     #anonymous-user: ann
+    # Accept any credentials, and serve every client as the `anonymous-user`. The broker warns at startup.
+    #ignore-credentials: false
     # SASL mechanisms for clients with credentials. Protocols without SASL need `PLAIN` for passwords. If
     # empty, all.
     #sasl-mechanisms: []
@@ -532,6 +534,9 @@ address-settings:
     #redelivery-delay-multiplier: 2.0
     # Maximum redelivery delay. Defaults to ten times `redelivery-delay` if no matching entry sets it.
     #max-redelivery-delay: 1m
+    # Whether a message that an OpenWire client rejects after its own redeliveries is delivered again, up to
+    # `max-delivery-attempts`, as with ActiveMQ's redelivery plugin. If unset, it is dead-lettered.
+    #redeliver-poison-messages: true
     # Queue for messages that are rejected or exceed their delivery attempts; created on demand. `{name}`
     # stands for the queue or topic, as in `DLQ.{name}`. If unset, auto-created queues and subscriptions use
     # `DLQ`; other queues discard these messages, as all do with `none`.
@@ -683,6 +688,8 @@ bridges:
     # `always-sync`: remove a message when the peer has accepted it. `always-async`: remove it when it is sent
     # (at most once). `auto`: sync for persistent messages, async for others.
     #remote-dispatch-type: always-sync
+    # Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](../guides/links.md#links-over-amqp-0-9-1).
+    #protocol: amqp-1-0
     # Maximum messages granted or unsettled per queue.
     #prefetch-size: 1000
     # Also run the entry in the opposite direction, on the same connection. Requires a SluiceMQ peer.
@@ -741,6 +748,8 @@ federations:
     # 0 pulls batches only while local consumers have excess capacity. A larger value is a fixed window, which
     # is open while the queue has consumers.
     #consumer-window-size: 0
+    # Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](../guides/links.md#links-over-amqp-0-9-1).
+    #protocol: amqp-1-0
     # Maximum messages granted or unsettled per queue.
     #prefetch-size: 1000
     # Also run the entry in the opposite direction, on the same connection. Requires a SluiceMQ peer.
