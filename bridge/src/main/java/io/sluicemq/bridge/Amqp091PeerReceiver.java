@@ -8,7 +8,6 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.FederatedResources;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
@@ -24,7 +23,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -83,7 +81,6 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
     public void start(Attach response, @Nullable String localQueue) {
         if (route.linkQueue() instanceof BridgeQueueSpec topic) {
             interests = peer.operations().watchInterests(topic, all -> subscribe(all.stream()
-                    .filter(each -> address.key() != null || each.exchange().equals(address.exchange()))
                     .map(each -> new Amqp091Address(each.exchange(), each.key())).collect(Collectors.toSet())));
         } else if (address.queue() == null) {
             subscribe(Set.of(address));
@@ -93,15 +90,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
     }
 
     private void subscribe(Set<Amqp091Address> wanted) {
-        Map<String, Object> arguments = new TreeMap<>(Map.of("x-expires", SUBSCRIPTION_EXPIRY.toMillis()));
-        if (peer.entry().federated() instanceof FederatedResources federated) {
-            arguments.putAll(federated.queueArguments());
-        }
         String identity =
                 String.join("\n", peer.operations().nodeId(), peer.entry().key(), route.queue(), route.remoteAddress());
         String name = "federation: sluicemq " + UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
         if (queue == null) {
-            channel().declareQueue(name, arguments);
+            channel().declareQueue(name, Map.of("x-expires", SUBSCRIPTION_EXPIRY.toMillis()));
             queue = name;
         }
         wanted.stream().filter(each -> !bindings.contains(each))
@@ -224,9 +217,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
         String exchange = received.exchange();
         String key = received.routingKey();
         // The message may have reached the linked topic through another exchange, or by a CC key.
-        if (route.linkQueue() != null && address.key() == null) {
-            exchange = address.exchange();
-        } else if (route.linkQueue() instanceof BridgeQueueSpec topic && !topic.includes(exchange, key)) {
+        if (route.linkQueue() instanceof BridgeQueueSpec topic && !topic.includes(exchange, key)) {
             var local = peer.session().addresses().topic(requireNonNull(topic.pattern()));
             exchange = local.exchange();
             key = Objects.requireNonNullElse(local.routingKey(), key);

@@ -16,7 +16,6 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.server.config.ServerConfig;
@@ -560,11 +559,11 @@ final class SharedSettings {
                         name, stored.policies().stream().filter(each -> each.virtualHost().equals(name)).toList())));
         definitions.linkParameters().forEach(parameter -> steps.add(() -> {
             requireVirtualHost(stored, parameter.virtualHost());
-            LinkParameterMapper.map(parameter, VirtualHostPolicies.NONE);
+            LinkParameterMapper.map(parameter);
             stored.linkParameters().removeIf(parameter::hasNameOf);
             if (stored.linkParameters().size() >= MAX_LINK_PARAMETERS) {
                 throw new IllegalStateException(
-                        "the limit of " + MAX_LINK_PARAMETERS + " shovels and upstreams is reached");
+                        "the limit of " + MAX_LINK_PARAMETERS + " shovels is reached");
             }
             stored.linkParameters().add(parameter);
         }));
@@ -584,13 +583,12 @@ final class SharedSettings {
         change(stored -> stored.linkParameters().removeIf(parameter::hasNameOf));
     }
 
-    /** Returns the entries that run the stored shovels and upstreams. */
+    /** Returns the entries that run the stored shovels. */
     List<BridgeConfig> parameterLinks() {
         State now = state;
         return now.stored().linkParameters().stream()
                 .filter(each -> now.effective().virtualHosts().contains(each.virtualHost()))
-                .map(each -> LinkParameterMapper.map(each,
-                        now.effective().addressSettings().policiesOf(each.virtualHost())))
+                .map(LinkParameterMapper::map)
                 .toList();
     }
 

@@ -5,7 +5,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A RabbitMQ shovel or federation upstream, as it was written.
+ * A RabbitMQ shovel, as it was written.
  *
  * @param component one of {@link #COMPONENTS}
  * @param value the settings by key; its URIs can contain passwords
@@ -13,8 +13,7 @@ import org.jspecify.annotations.Nullable;
 public record LinkParameter(String virtualHost, String component, String name, Map<String, @Nullable Object> value) {
 
     public static final String SHOVEL = "shovel";
-    public static final String UPSTREAM = "federation-upstream";
-    public static final List<String> COMPONENTS = List.of(SHOVEL, UPSTREAM);
+    public static final List<String> COMPONENTS = List.of(SHOVEL);
 
     /** Whether one of the two parameters replaces the other. */
     public boolean hasNameOf(LinkParameter other) {

@@ -9,15 +9,10 @@ import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.FederatedResources;
-import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.NameOptionType;
-import io.sluicemq.broker.settings.AddressPolicy;
-import io.sluicemq.broker.settings.VirtualHostPolicies;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -27,10 +22,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Validates a RabbitMQ shovel or federation upstream, and maps it to a link over AMQP 0-9-1. */
+/** Validates a RabbitMQ shovel, and maps it to a link over AMQP 0-9-1. */
 public final class LinkParameterMapper {
-
-    static final String UPSTREAM_SET = "federation-upstream-set";
 
     private static final Pattern AMQP_URI =
             Pattern.compile("(amqps?://)(?:([^:@/]*)(?::([^@/]*))?@)?([^@/?]*)(?:/([^/?]*))?");
@@ -44,26 +37,6 @@ public final class LinkParameterMapper {
     /** @param url null for this broker */
     private record Endpoint(@Nullable BridgeUrl url, String user, String password, String virtualHost) {}
 
-    private record PolicySelection(VirtualHostPolicies policies, String upstream, Map<String, Object> queueArguments)
-            implements FederatedResources {
-
-        @Override
-        public boolean includesQueue(QueueSpec queue) {
-            return namesUpstream(policies.of(queue));
-        }
-
-        @Override
-        public boolean includesExchange(String name) {
-            return namesUpstream(policies.ofExchange(name));
-        }
-
-        private boolean namesUpstream(List<AddressPolicy> applied) {
-            return applied.stream().map(each -> each.source().definition())
-                    .anyMatch(keys -> keys.containsKey(UPSTREAM_SET)
-                            || upstream.equals(keys.get(LinkParameter.UPSTREAM)));
-        }
-    }
-
     private final LinkParameter parameter;
     private final Map<String, @Nullable Object> unread;
 
@@ -74,13 +47,12 @@ public final class LinkParameterMapper {
     }
 
     /** @throws IllegalArgumentException with the parameter's name and its first error, and without any password */
-    public static BridgeConfig map(LinkParameter parameter, VirtualHostPolicies policies) {
+    public static BridgeConfig map(LinkParameter parameter) {
         try {
             LinkParameterMapper mapper = new LinkParameterMapper(parameter);
             DeclarationConfigKeys.POLICY_NAME.parseArgument(parameter.name());
             mapper.accept("ack-mode", "on-confirm", "on-publish", "no-ack"); // confirms satisfy all three
-            BridgeConfig link =
-                    parameter.component().equals(LinkParameter.SHOVEL) ? mapper.shovel() : mapper.upstream(policies);
+            BridgeConfig link = mapper.shovel();
             require(mapper.unread.isEmpty(), "these keys are not supported here: " + mapper.unread.keySet());
             return link;
         } catch (IllegalArgumentException e) {
@@ -107,7 +79,7 @@ public final class LinkParameterMapper {
                         List.of(), List.of(), BridgePolicy.DispatchType.ALWAYS_SYNC, pulls ? SHOVEL_WINDOW_BYTES : 0,
                         prefetch, false, MAX_HOPS);
         return new BridgeConfig(name(), parameter.virtualHost(),
-                peer(pulls ? from : to, address(pulls ? "src" : "dest")), policy, null, pulls, null);
+                peer(pulls ? from : to, address(pulls ? "src" : "dest")), policy, null, pulls);
     }
 
     private String address(String end) {
@@ -121,25 +93,6 @@ public final class LinkParameterMapper {
                 + (key.isEmpty() ? "" : "/" + PercentEncoding.encode(key));
     }
 
-    private BridgeConfig upstream(VirtualHostPolicies policies) {
-        String queue = text("queue");
-        Map<String, Object> arguments = new HashMap<>();
-        for (String key : List.of("expires", "message-ttl")) {
-            int millis = number(key, 0, Integer.MAX_VALUE);
-            if (millis > 0) {
-                arguments.put("x-" + key, millis);
-            }
-        }
-        var policy = new BridgePolicy(BridgePolicy.Mode.FEDERATION, List.of("#"), List.of(), List.of(),
-                BridgePolicy.DispatchType.ALWAYS_SYNC, 0, number("prefetch-count", 1000, MAX_PREFETCH), false,
-                number("max-hops", 1, MAX_HOPS));
-        unread.remove("trust-user-id"); // a link always keeps the user ID
-        return new BridgeConfig(name(), parameter.virtualHost(),
-                peer(endpoints("uri"), queue.isEmpty() ? null : "/queues/" + PercentEncoding.encode(queue)), policy,
-                null, false,
-                new PolicySelection(policies, parameter.name(), Map.copyOf(arguments)));
-    }
-
     private String name() {
         String name = String
                 .join(":", parameter.component(), parameter.virtualHost(), PercentEncoding.encode(parameter.name()))
@@ -148,7 +101,7 @@ public final class LinkParameterMapper {
         return name;
     }
 
-    private BridgePeerConfig peer(List<Endpoint> all, @Nullable String address) {
+    private BridgePeerConfig peer(List<Endpoint> all, String address) {
         Endpoint first = all.getFirst();
         for (Endpoint each : all) {
             require(each.url != null, "expected a URI with the host of the other broker");

@@ -1,7 +1,6 @@
 package io.sluicemq.server.config.declaration;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -39,7 +38,6 @@ public final class PolicyMapper {
 
     private static final Set<String> OTHERS = Set.of("dead-letter-strategy", "consumer-timeout");
 
-    private static final Set<String> FEDERATION = Set.of(LinkParameter.UPSTREAM, LinkParameterMapper.UPSTREAM_SET);
     private static final Set<String> WITHOUT_EFFECT = Set.of(
             "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "target-group-size",
             "max-in-memory-length", "max-in-memory-bytes", "ha-mode", "ha-params", "ha-sync-mode", "ha-sync-batch-size",
@@ -48,7 +46,7 @@ public final class PolicyMapper {
     private PolicyMapper() {}
 
     public static Support supportOf(String key) {
-        if (NAMES.contains(key) || LIMITS.contains(key) || OTHERS.contains(key) || FEDERATION.contains(key)) {
+        if (NAMES.contains(key) || LIMITS.contains(key) || OTHERS.contains(key)) {
             return Support.APPLIED;
         }
         return WITHOUT_EFFECT.contains(key) ? Support.NO_EFFECT : Support.UNSUPPORTED;
@@ -85,12 +83,7 @@ public final class PolicyMapper {
                 if (policy.operator() && !LIMITS.contains(key)) {
                     throw new IllegalArgumentException("an operator policy cannot set '" + key + "'");
                 }
-                if (!FEDERATION.contains(key)) {
-                    arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
-                } else if (key.equals(LinkParameter.UPSTREAM) ? !(value instanceof String) : !value.equals("all")) {
-                    throw new IllegalArgumentException(
-                            "invalid " + key + ": expected the name of an upstream, or the set 'all'");
-                }
+                arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
             }
         });
         // The exchange for a dead-letter routing key may come from the queue's own arguments.

@@ -120,6 +120,7 @@ class Amqp091LinkTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("extended")
     void shouldVerifyThePeersCertificate() throws Exception {
         TestCertificates certificates = TestCertificates.in(directory);
         Node old = start("old", "listeners: {amqp: {port: 0}, amqps: {port: 0, tls: {certificate: '%s', key: '%s'}}}"

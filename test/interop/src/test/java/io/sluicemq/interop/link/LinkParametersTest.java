@@ -61,30 +61,4 @@ class LinkParametersTest extends LinkedBrokers {
         call(node, "GET", "parameters/shovel/%2F/in", "", 404);
         assertThat(node.broker.links()).extracting(BridgeStatus::name).containsExactly("shovel:/:out");
     }
-
-    @Test
-    void shouldFederateWhatAPolicySelects() throws Exception {
-        Node other = start("other", "").declare("jobs", "local");
-        Node node = start("a", HTTP);
-        call(node, "PUT", "parameters/federation-upstream/%2F/up", """
-                {'component': 'federation-upstream', 'vhost': '/', 'name': 'up', 'value': {'uri': ['amqp://127.0.0.1:%d'],
-                 'expires': 3600000, 'message-ttl': 0, 'max-hops': 1, 'trust-user-id': false, 'exchange': '', 'queue': ''}}
-                """.formatted(other.port()), 201);
-        call(node, "PUT", "policies/%2F/p", "{'pattern': '^(jobs|amq)', 'definition': {'federation-upstream': 'up'}}",
-                201);
-        node.declare("jobs", "local");
-        node.channel.queueBind("local", "amq.topic", "eu.#");
-        node.channel.queueBind("local", "amq.fanout", "");
-        Subscriber events = node.consume("local", 10, true);
-        Subscriber jobs = node.consume("jobs", 10, true);
-        eventually(() -> assertThat(node.status().links()).hasSize(3).allMatch(link -> link.credit() > 0));
-
-        other.publish("jobs", 0, 20);
-        other.channel.basicPublish("amq.topic", "eu.orders", null, Node.body(0));
-        events.awaitInOrder(1);
-        other.channel.basicPublish("amq.fanout", "", null, Node.body(1));
-
-        events.awaitInOrder(2);
-        jobs.awaitInOrder(20);
-    }
 }
