@@ -146,18 +146,31 @@ final class ArtemisTranslator {
      */
     private boolean hasLiteralPrefix(SourceNode rule, SourceNode match) {
         List<String> patterns = patterns(match);
-        if (version2Core().isEmpty() || withoutPrefix(patterns.getFirst()).equals(patterns.getFirst())) {
+        if (version2Core().isEmpty()) {
+            return false;
+        }
+        String risk = rule.name().equals("security-setting") ? ImportNote.WIDER_ACCESS : "";
+        if (withoutPrefix(patterns.getFirst()).equals(patterns.getFirst())) {
+            if (!risk.isEmpty() && dependsOnPrefix(patterns.getFirst())) {
+                rule.approximated(risk + "SluiceMQ matches it against names without jms.queue. or jms.topic.");
+            }
             return false;
         }
         if (patterns.stream()
                 .anyMatch(each -> literalAddresses.stream().anyMatch(name -> ImportedConfig.covers(each, name)))) {
-            rule.approximated("also applies to the same names without jms.queue. or jms.topic.");
+            rule.approximated(risk + "also applies to the same names without jms.queue. or jms.topic.");
             return false;
         }
         rule.skip(Kind.UNSUPPORTED,
-                "Artemis 2 applies it only to addresses whose names include the prefix, and SluiceMQ"
+                risk + "Artemis 2 applies it only to addresses whose names include the prefix, and SluiceMQ"
                         + " removes the prefix from names; if clients use such names, remove it from the rule");
         return true;
+    }
+
+    /** Returns whether a pattern names a part of a prefix, or matches only one form of a declared address. */
+    private boolean dependsOnPrefix(String pattern) {
+        return pattern.matches("(jms\\.[*#]|[*#]\\.(queue|topic))\\..*") || literalAddresses.stream()
+                .anyMatch(name -> ImportedConfig.covers(pattern, name) != ImportedConfig.covers(pattern, withoutPrefix(name)));
     }
 
     /** Skips a setting for the management address, which the default broker.xml has. */

@@ -31,6 +31,7 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
 
     /** How much a difference matters, the most important first. */
     public enum Impact {
+        ACCESS("These differences can grant access that the source broker denies:"),
         MESSAGES("These differences can change where messages go or whether they survive:"),
         BEHAVIOR("These differences change other behavior:"),
         HARMLESS("These differences are harmless:");
@@ -45,6 +46,9 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
             return heading;
         }
     }
+
+    /** Starts the reason of a note with the impact {@link Impact#ACCESS}. */
+    static final String WIDER_ACCESS = "may widen access: ";
 
     private static final Pattern AFFECTS_MESSAGES = Pattern.compile("(?i)divert|composite|virtual(Topic|Dest)|mirror"
             + "|bridge|federation|stream|networkConnector|shovel|amqp-connection|dead-?letter|dla|expir|deliver|-ttl"
@@ -66,6 +70,9 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
     public Impact impact() {
         if (kind == Kind.NOT_NEEDED) {
             return Impact.HARMLESS;
+        }
+        if (reason.startsWith(WIDER_ACCESS)) {
+            return Impact.ACCESS;
         }
         String names = setting.replaceAll("\\[.*?]|^broker(\\[.*?])?/", "");
         return AFFECTS_MESSAGES.matcher(names).find() ? Impact.MESSAGES : Impact.BEHAVIOR;

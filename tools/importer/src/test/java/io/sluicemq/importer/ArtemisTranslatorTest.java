@@ -3,6 +3,7 @@ package io.sluicemq.importer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class ArtemisTranslatorTest extends ImportFixture {
@@ -366,5 +367,22 @@ class ArtemisTranslatorTest extends ImportFixture {
                 """);
 
         assertThat(result.notes()).extracting(ImportNote::setting).containsExactly("address-setting[b]/expiry-delay");
+    }
+
+    @Test
+    void shouldReportFirstThatRemovingAPrefixCanWidenAccess() throws IOException {
+        for (String match : List.of("jms.queue.X", "jms.*.X", "jms.topic.T", "T")) {
+            convert("broker.xml", """
+                    <core>
+                      <divert name="d"><address>jms.queue.X</address><forwarding-address>Y</forwarding-address></divert>
+                      <address name="jms.topic.T"/>
+                      <security-setting match="#"><permission type="send" roles="all"/></security-setting>
+                      <security-setting match="%s"><permission type="send" roles="admins"/></security-setting>
+                    </core>
+                    """.formatted(match));
+
+            assertThat(result.notes().getFirst().setting()).endsWith("security-setting[" + match + "]");
+            assertThat(result.notes()).extracting(ImportNote::impact).containsOnlyOnce(ImportNote.Impact.ACCESS);
+        }
     }
 }
