@@ -96,7 +96,7 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
     @Override
     public List<LinkParameter> linkParameters(String virtualHost) {
         return settings.stored().linkParameters().stream().filter(each -> each.virtualHost().equals(virtualHost))
-                .sorted(Comparator.comparing(LinkParameter::toString)).toList();
+                .sorted(Comparator.comparing(LinkParameter::toString)).map(LinkParameter::redacted).toList();
     }
 
     @Override

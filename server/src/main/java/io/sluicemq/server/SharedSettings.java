@@ -557,7 +557,9 @@ final class SharedSettings {
         definitions.policies().stream().map(PolicyDefinition::virtualHost).distinct().forEach(name -> steps.add(
                 () -> PolicyMapper.checkLimits(
                         name, stored.policies().stream().filter(each -> each.virtualHost().equals(name)).toList())));
-        definitions.linkParameters().forEach(parameter -> steps.add(() -> {
+        definitions.linkParameters().forEach(given -> steps.add(() -> {
+            LinkParameter parameter = stored.linkParameters().stream().filter(given::hasNameOf).findFirst()
+                    .map(given::withPasswordsOf).orElse(given);
             requireVirtualHost(stored, parameter.virtualHost());
             LinkParameterMapper.map(parameter);
             stored.linkParameters().removeIf(parameter::hasNameOf);

@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +15,31 @@ public record LinkParameter(String virtualHost, String component, String name, M
 
     public static final String SHOVEL = "shovel";
     public static final List<String> COMPONENTS = List.of(SHOVEL);
+
+    /** Stands for a password in a URI that the broker shows. */
+    public static final String HIDDEN_PASSWORD = "****";
+
+    /** Returns a copy in which {@link #HIDDEN_PASSWORD} replaces each password. */
+    public LinkParameter redacted() {
+        Map<String, @Nullable Object> shown = new LinkedHashMap<>(value);
+        shown.replaceAll((_, each) -> redact(each));
+        return new LinkParameter(virtualHost, component, name, shown);
+    }
+
+    /** Restores the passwords of unchanged URIs. A changed URI could send its password to another host. */
+    public LinkParameter withPasswordsOf(LinkParameter stored) {
+        Map<String, @Nullable Object> restored = new LinkedHashMap<>(value);
+        stored.value.forEach((key, each) -> restored.replace(key, redact(each), each));
+        return new LinkParameter(virtualHost, component, name, restored);
+    }
+
+    private static @Nullable Object redact(@Nullable Object setting) {
+        return switch (setting) {
+            case List<?> list -> list.stream().map(LinkParameter::redact).toList();
+            case CharSequence text -> text.toString().replaceFirst("^(amqps?://[^:@/]*:)[^@/]+@", "$1" + HIDDEN_PASSWORD + "@");
+            case null, default -> setting;
+        };
+    }
 
     /** Whether one of the two parameters replaces the other. */
     public boolean hasNameOf(LinkParameter other) {

@@ -59,7 +59,7 @@ public interface ProvisioningAdmin {
     /** @throws IllegalStateException if the policy is in the configuration, or the change cannot be stored */
     void deletePolicy(AdminCaller caller, PolicyDefinition policy);
 
-    /** Returns a virtual host's shovels, by name. */
+    /** Returns a virtual host's shovels, by name and without their passwords. */
     List<LinkParameter> linkParameters(String virtualHost);
 
     /** @throws IllegalStateException if the change cannot be stored */

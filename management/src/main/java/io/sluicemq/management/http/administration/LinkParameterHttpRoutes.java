@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import tools.jackson.databind.node.ObjectNode;
 
-/** HTTP routes for RabbitMQ's shovels. Their URIs contain passwords. */
+/** HTTP routes for RabbitMQ's shovels. */
 public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
 
     public List<HttpRoute> routes() {

@@ -121,6 +121,8 @@ public final class LinkParameterMapper {
         return texts.stream().map(text -> {
             Matcher uri = AMQP_URI.matcher(String.valueOf(text));
             require(uri.matches(), problem);
+            require(!LinkParameter.HIDDEN_PASSWORD.equals(uri.group(3)),
+                    "invalid " + key + ": replace " + LinkParameter.HIDDEN_PASSWORD + " with the password");
             BridgeUrl url = BridgeUrl.parse(uri.group(1) + uri.group(4)).orElse(null);
             require(url != null || uri.group(4).isEmpty(), problem);
             return new Endpoint(url, decode(uri.group(2), "guest"), decode(uri.group(3), "guest"),

@@ -9,6 +9,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.util.Base64;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -47,6 +48,10 @@ class LinkParametersTest extends LinkedBrokers {
         call(first, "PUT", "parameters/shovel/%2F/out", shovel.formatted("amqp://", "out", uri, "to"), 201);
         assertThat(call(first, "PUT", "parameters/shovel/%2F/bad", shovel.formatted(uri, "a", uri, "b"), 400))
                 .contains("without a host").doesNotContain("guest");
+        String hidden = uri.replace(":guest@", ":****@");
+        call(first, "PUT", "parameters/shovel/%2F/in", shovel.formatted(hidden, "from", "amqp://", "in"), 204);
+        assertThat(call(first, "PUT", "parameters/shovel/%2F/in",
+                shovel.formatted(hidden + "/other", "from", "amqp://", "in"), 400)).contains("with the password");
         first.broker.stop();
         Node node = start("a", HTTP);
 
@@ -55,8 +60,9 @@ class LinkParametersTest extends LinkedBrokers {
 
         node.awaitReady("in", 50);
         other.awaitReady("to", 50);
-        assertThat(call(node, "GET", "parameters/shovel/%2F/in", "", 200)).contains(uri);
-        assertThat(call(node, "GET", "definitions", "", 200)).contains(uri);
+        for (String path : List.of("parameters", "parameters/shovel", "parameters/shovel/%2F/in", "definitions")) {
+            assertThat(call(node, "GET", path, "", 200)).contains(hidden).doesNotContain(uri);
+        }
         call(node, "DELETE", "parameters/shovel/%2F/in", "", 204);
         call(node, "GET", "parameters/shovel/%2F/in", "", 404);
         assertThat(node.broker.links()).extracting(BridgeStatus::name).containsExactly("shovel:/:out");
