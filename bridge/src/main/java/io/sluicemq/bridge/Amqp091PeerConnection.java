@@ -11,6 +11,7 @@ import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.protocol.amqp10.OutboundLogin;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
@@ -32,6 +33,7 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
 
     final BridgedPeer peer;
     final Amqp091LinkClient client;
+    final Share memory;
     final Set<Amqp091PeerLink> links = new LinkedHashSet<>();
 
     /** The senders whose next body is large. Only the first may have its body on the heap. */
@@ -51,11 +53,12 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
         this.config = config;
         this.user = user;
         this.client = requireNonNull(peer.environment().amqp091());
-        this.maxBodyBytes = client.maxBodyBytes();
+        this.memory = client.memory(config.virtualHost());
+        this.maxBodyBytes = client.maxBodyBytes(memory);
     }
 
     void open(BridgeUrl url) {
-        remote = client.connect(url, config.peer(), peer.entry().label(), peer.loop(), this);
+        remote = client.connect(url, config.peer(), peer.entry().label(), memory, peer.loop(), this);
     }
 
     @Override

@@ -44,7 +44,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
 
     private static final Duration SUBSCRIPTION_EXPIRY = Duration.ofDays(7);
 
-    private record Arrival(long tag, Content content, Runnable release) {}
+    /** @param content null if the body exceeds the size limit of the connection */
+    private record Arrival(long tag, @Nullable Content content, Runnable release) {}
 
     private final RouteReceiver handler;
     private final Producer producer;
@@ -74,7 +75,10 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
 
     @Override
     void onOpened() {
-        handler.onAttach(this, new Attach().setSource(new Source()));
+        if (route.linkQueue() == null && address.queue() instanceof String source) {
+            channel().checkNotAutoDelete(source);
+        }
+        then(() -> handler.onAttach(this, new Attach().setSource(new Source())));
     }
 
     @Override
@@ -170,7 +174,12 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
     // ---- messages
 
     @Override
-    public void onDelivery(long tag, Content content, Runnable release) {
+    public void onOversized(long tag, Runnable release) {
+        onDelivery(tag, null, release);
+    }
+
+    @Override
+    public void onDelivery(long tag, @Nullable Content content, Runnable release) {
         if (!isOpen()) {
             release.run();
             return;
@@ -208,7 +217,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
         storeArrivals();
     }
 
-    private Message decode(Content received) {
+    private Message decode(@Nullable Content received) {
+        if (received == null) {
+            throw new IllegalArgumentException("a message exceeds the size limit of " + connection.maxBodyBytes
+                    + " bytes, which is at most a fifth of limits.connection-memory");
+        }
         long limit =
                 Math.min(peer.environment().options().maxMessageBytes(), peer.session().producers().maxMessageBytes());
         if (received.body().length > limit) {

@@ -49,6 +49,8 @@ final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, Bod
     private Runnable releaseLarge = () -> {};
     private @Nullable BodyReader reader;
     private @Nullable Content large;
+    private int chargedBytes;
+    private @Nullable Runnable memoryWait;
 
     Amqp091PeerSender(Amqp091PeerConnection connection, RouteSender handler) {
         super(connection, handler);
@@ -167,6 +169,18 @@ final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, Bod
                     "a message exceeds the size limit of " + connection.maxBodyBytes + " bytes")));
             then(this::endLarge);
         } else {
+            load(head, chunks);
+        }
+    }
+
+    private void load(Content head, ChunkedBody chunks) {
+        memoryWait = () -> peer.loop().execute(() -> {
+            if (isOpen()) {
+                load(head, chunks);
+            }
+        });
+        if (connection.memory.acquireOrWait(chunks.length(), memoryWait)) {
+            chargedBytes = chunks.length();
             large = new Content(head.exchange(), head.routingKey(), head.properties(), new byte[chunks.length()]);
             BodyStore store = peer.session().bodies();
             reader = chunks instanceof ConvertedBody converted
@@ -193,6 +207,12 @@ final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, Bod
     }
 
     private void endLarge() {
+        if (memoryWait != null) {
+            connection.memory.ledger().cancelWait(memoryWait);
+            connection.memory.release(chargedBytes);
+            memoryWait = null;
+            chargedBytes = 0;
+        }
         if (reader != null) {
             reader.close();
         }

@@ -157,7 +157,8 @@ final class EngineRuntime {
         links = new BridgeEngine(new BridgeEnvironment(
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
                 linkConnector, linkLogins, factory.formats(), System.nanoTime(),
-                config.limits().absentPeerTimeout(), new RabbitMqLinkClient(factory.settings().handshakeTimeout())));
+                config.limits().absentPeerTimeout(),
+                new RabbitMqLinkClient(factory.settings().handshakeTimeout(), engine.connectionMemory())));
         protocolFactory = factory;
         messagingProtocols = factory.create(engine, authenticator);
         protocols = factory.withWebSocket(messagingProtocols);

@@ -36,7 +36,8 @@ public record LinkParameter(String virtualHost, String component, String name, M
     private static @Nullable Object redact(@Nullable Object setting) {
         return switch (setting) {
             case List<?> list -> list.stream().map(LinkParameter::redact).toList();
-            case CharSequence text -> text.toString().replaceFirst("^(amqps?://[^:@/]*:)[^@/]+@", "$1" + HIDDEN_PASSWORD + "@");
+            case CharSequence text ->
+                text.toString().replaceFirst("^(amqps?://[^:@/]*:)[^@/]+@", "$1" + HIDDEN_PASSWORD + "@");
             case null, default -> setting;
         };
     }

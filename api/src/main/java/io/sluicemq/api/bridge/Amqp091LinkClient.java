@@ -3,6 +3,7 @@ package io.sluicemq.api.bridge;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Share;
 import java.util.Map;
 import java.util.function.Consumer;
 
@@ -13,12 +14,16 @@ import java.util.function.Consumer;
 public interface Amqp091LinkClient {
 
     /** Starts one attempt, which has a timeout. */
-    Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Loop loop, ConnectionListener listener);
+    Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Share memory, Loop loop,
+            ConnectionListener listener);
 
     Codec codec();
 
+    /** Returns the memory for the bodies of all links in a local virtual host. */
+    Share memory(String virtualHost);
+
     /** Returns the size limit of a body, which the client keeps on the heap as a whole. */
-    int maxBodyBytes();
+    int maxBodyBytes(Share memory);
 
     /** @param properties the property flags and properties of a content header (§4.2.6.1) */
     @SuppressWarnings("ArrayRecordComponent") // the arrays are passed on, and never compared
@@ -64,6 +69,11 @@ public interface Amqp091LinkClient {
             release.run();
         }
 
+        /** Reports a delivery whose body exceeds the size limit, and was not kept. */
+        default void onOversized(long tag, Runnable release) {
+            release.run();
+        }
+
         /** Reports that a request has failed, or that the peer has ended the channel or its consumer. May be repeated. */
         void onFailed(String reason);
     }
@@ -78,6 +88,9 @@ public interface Amqp091LinkClient {
 
         /** Fails the channel if the queue does not exist. */
         void checkQueue(String queue);
+
+        /** Fails the channel unless the existing queue is known to outlive its last consumer. */
+        void checkNotAutoDelete(String queue);
 
         /** Declares a durable queue on the peer. */
         void declareQueue(String queue, Map<String, Object> arguments);

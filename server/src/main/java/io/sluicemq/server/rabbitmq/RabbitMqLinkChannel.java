@@ -26,6 +26,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +37,7 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     /** The weight and the body size, which the client reads before the properties (§4.2.6.1). */
     private static final int HEADER_PREFIX_BYTES = Short.BYTES + Long.BYTES;
     private static final int DELIVERY_BYTES = 512;
+    private static final Pattern INEQUIVALENT = Pattern.compile("inequivalent arg '([^']*)'");
 
     private interface Request {
         void run() throws IOException;
@@ -60,7 +63,7 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     void open(Connection client) {
         connection.channels.add(requests);
         submit(() -> {
-            channel = client.openChannel().orElseThrow(() -> new IOException("the peer allows no further channel"));
+            channel = openChannel(client);
             channel().addShutdownListener(cause -> fail(RabbitMqLinkConnection.describe(cause)));
             channel().addReturnListener(this::onReturn);
             channel().addConfirmListener(
@@ -101,6 +104,46 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
         submit(() -> channel().queueDeclarePassive(queue));
     }
 
+    /** Only a redeclaration reveals the flag. RabbitMQ compares durable, then auto_delete, and then the arguments. */
+    @Override
+    public void checkNotAutoDelete(String queue) {
+        submit(() -> {
+            String difference = redeclare(queue, true);
+            if (difference.equals("durable")) {
+                difference = redeclare(queue, false);
+            }
+            if (difference.equals("auto_delete")) {
+                throw new IOException("queue '" + queue + "' is auto-delete, so the peer would delete it with its"
+                        + " messages when the link pauses");
+            }
+        });
+    }
+
+    /** Returns the first property that differs, or an empty string. A difference closes the channel that declares. */
+    private String redeclare(String queue, boolean durable) throws IOException {
+        Channel probe = openChannel(channel().getConnection());
+        try {
+            probe.queueDeclare(queue, durable, false, false, Map.of());
+            probe.abort();
+            return "";
+        } catch (IOException e) {
+            String reason = RabbitMqLinkConnection.describe(e);
+            Matcher difference = INEQUIVALENT.matcher(reason);
+            if (difference.find()) {
+                return difference.group(1);
+            }
+            // The link reports the innermost cause, so the original must not be one.
+            IOException refusal = new IOException("cannot check that queue '" + queue
+                    + "' is not auto-delete, which needs the configure permission: " + reason);
+            refusal.addSuppressed(e);
+            throw refusal;
+        }
+    }
+
+    private static Channel openChannel(Connection client) throws IOException {
+        return client.openChannel().orElseThrow(() -> new IOException("the peer allows no further channel"));
+    }
+
     @Override
     public void declareQueue(String queue, Map<String, Object> arguments) {
         submit(() -> channel().queueDeclare(queue, true, false, false, arguments));
@@ -126,6 +169,11 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     }
 
     private void onDelivery(Delivery delivery) {
+        if (InboundBodyLimiter.OVERSIZED.equals(delivery.getProperties().getMessageId())) {
+            Runnable release = connection.reserve(DELIVERY_BYTES);
+            connection.post(() -> listener.onOversized(delivery.getEnvelope().getDeliveryTag(), release));
+            return;
+        }
         ByteArrayOutputStream properties = new ByteArrayOutputStream();
         try {
             delivery.getProperties()

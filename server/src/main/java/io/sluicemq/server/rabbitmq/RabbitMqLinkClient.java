@@ -5,6 +5,9 @@ import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.protocol.amqp091.Amqp091LinkCodec;
 import java.time.Duration;
 
@@ -13,15 +16,18 @@ import java.time.Duration;
  *
  * @param timeout the limit for the TCP connection, and for the handshake
  */
-public record RabbitMqLinkClient(Duration timeout) implements Amqp091LinkClient {
+public record RabbitMqLinkClient(Duration timeout, ResourceLedger connectionMemory) implements Amqp091LinkClient {
 
     private static final Codec CODEC = new Amqp091LinkCodec();
 
     @Override
-    public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Loop loop,
+    public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Share memory,
+            Loop loop,
             ConnectionListener listener) {
-        RabbitMqLinkConnection connection = new RabbitMqLinkConnection(peer, loop, listener);
-        connection.start(url, name, (int) timeout.toMillis(), maxBodyBytes());
+        int maxBodyBytes = maxBodyBytes(memory);
+        RabbitMqLinkConnection connection =
+                new RabbitMqLinkConnection(peer, loop, listener, new InboundBodyLimiter(memory, maxBodyBytes));
+        connection.start(url, name, (int) timeout.toMillis(), maxBodyBytes);
         return connection;
     }
 
@@ -31,7 +37,13 @@ public record RabbitMqLinkClient(Duration timeout) implements Amqp091LinkClient 
     }
 
     @Override
-    public int maxBodyBytes() {
-        return (int) Math.min(BodyStore.MAX_HEAP_BYTES, Runtime.getRuntime().maxMemory() / 32);
+    public Share memory(String virtualHost) {
+        return connectionMemory.share(Holder.virtualHost(virtualHost).user("AMQP 0-9-1 links"));
+    }
+
+    /** An incoming body is charged twice, and must fit while clients use a part of the memory. */
+    @Override
+    public int maxBodyBytes(Share memory) {
+        return (int) Math.min(BodyStore.MAX_HEAP_BYTES, memory.ledger().capacity() / 5);
     }
 }

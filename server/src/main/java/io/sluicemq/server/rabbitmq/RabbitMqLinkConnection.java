@@ -7,8 +7,12 @@ import com.rabbitmq.client.AuthenticationFailureException;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
+import com.rabbitmq.client.MetricsCollector;
 import com.rabbitmq.client.ShutdownSignalException;
+import com.rabbitmq.client.impl.AMQConnection;
+import com.rabbitmq.client.impl.ConnectionParams;
 import com.rabbitmq.client.impl.ForgivingExceptionHandler;
+import com.rabbitmq.client.impl.FrameHandler;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.bridge.Amqp091LinkClient.ChannelListener;
 import io.sluicemq.api.bridge.Amqp091LinkClient.ConnectionListener;
@@ -55,6 +59,7 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     /** The executors of the channels that have not finished closing. */
     final Set<ExecutorService> channels = ConcurrentHashMap.newKeySet();
 
+    private final InboundBodyLimiter bodies;
     private final Loop loop;
     private final ConnectionListener listener;
     private final Semaphore readAhead = new Semaphore(READ_AHEAD_BYTES);
@@ -62,7 +67,8 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     private volatile @Nullable Connection connection;
     private volatile boolean closed;
 
-    RabbitMqLinkConnection(BridgePeerConfig peer, Loop loop, ConnectionListener listener) {
+    RabbitMqLinkConnection(BridgePeerConfig peer, Loop loop, ConnectionListener listener, InboundBodyLimiter bodies) {
+        this.bodies = bodies;
         this.peer = peer;
         this.loop = loop;
         this.listener = listener;
@@ -74,7 +80,7 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
                 ConnectionFactory factory = factory(url);
                 factory.setConnectionTimeout(timeoutMillis);
                 factory.setHandshakeTimeout(timeoutMillis);
-                factory.setMaxInboundMessageBodySize(maxBodyBytes);
+                factory.setMaxInboundMessageBodySize(maxBodyBytes + 1); // exclusive
                 Connection opened = factory.newConnection(new SameThreadExecutor(), "SluiceMQ " + name);
                 connection = opened;
                 post(listener::onOpened);
@@ -91,7 +97,13 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     }
 
     private ConnectionFactory factory(BridgeUrl url) throws IOException, GeneralSecurityException {
-        ConnectionFactory factory = new ConnectionFactory();
+        ConnectionFactory factory = new ConnectionFactory() {
+            @Override
+            protected AMQConnection createConnection(ConnectionParams params, FrameHandler frames,
+                    MetricsCollector metrics) {
+                return super.createConnection(params, bodies.wrap(frames), metrics);
+            }
+        };
         factory.setHost(url.host());
         factory.setPort(url.port());
         factory.setVirtualHost(Objects.requireNonNullElse(peer.virtualHost(), "/"));
@@ -173,7 +185,11 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     Runnable reserve(int bytes) {
         int permits = closed ? 0 : Math.min(bytes, READ_AHEAD_BYTES);
         readAhead.acquireUninterruptibly(permits);
-        return () -> readAhead.release(permits);
+        Runnable uncharge = bodies.takeCharge();
+        return () -> {
+            uncharge.run();
+            readAhead.release(permits);
+        };
     }
 
     @Override
@@ -197,6 +213,8 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
                 }
             } catch (IOException | InterruptedException e) {
                 LOG.debug("Cannot close the connection of a link", e);
+            } finally {
+                bodies.close();
             }
         }).start();
     }

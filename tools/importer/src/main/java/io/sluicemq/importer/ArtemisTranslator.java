@@ -170,7 +170,8 @@ final class ArtemisTranslator {
     /** Returns whether a pattern names a part of a prefix, or matches only one form of a declared address. */
     private boolean dependsOnPrefix(String pattern) {
         return pattern.matches("(jms\\.[*#]|[*#]\\.(queue|topic))\\..*") || literalAddresses.stream()
-                .anyMatch(name -> ImportedConfig.covers(pattern, name) != ImportedConfig.covers(pattern, withoutPrefix(name)));
+                .anyMatch(name -> ImportedConfig.covers(pattern, name)
+                        != ImportedConfig.covers(pattern, withoutPrefix(name)));
     }
 
     /** Skips a setting for the management address, which the default broker.xml has. */

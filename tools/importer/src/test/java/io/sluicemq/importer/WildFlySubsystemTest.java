@@ -44,7 +44,8 @@ class WildFlySubsystemTest extends ImportFixture {
                 "port: 5445", "dead-letter-address: DLQ", "max-size-bytes: 10MiB", "- name: orders", "- name: news",
                 "match: orders", "amqp://b:61616");
         assertThat(report()).noneMatch(line -> line.contains("extension") || line.contains("socket-binding"));
-        assertThat(result.notes()).extracting(ImportNote::impact).isSorted().contains(ImportNote.Impact.MESSAGES, ImportNote.Impact.BEHAVIOR, ImportNote.Impact.HARMLESS);
+        assertThat(result.notes()).extracting(ImportNote::impact).isSorted().contains(ImportNote.Impact.MESSAGES,
+                ImportNote.Impact.BEHAVIOR, ImportNote.Impact.HARMLESS);
         assertThat(result.notes()).filteredOn(note -> note.impact() == ImportNote.Impact.MESSAGES)
                 .extracting(ImportNote::setting).contains("divert[d]/transformer-class-name")
                 .noneMatch(setting -> setting.contains("acceptor"));

@@ -135,4 +135,48 @@ class Amqp091LinkTest extends LinkedBrokers {
 
         old.awaitReady("q", 1);
     }
+
+    @Test
+    void shouldRefuseToPullFromAnAutoDeleteQueue() throws Exception {
+        Node old = start("old", "");
+        old.channel.queueDeclare("a", true, false, true, null);
+        old.channel.queueDeclare("b", false, false, true, null);
+        old.channel.queueDeclare("c", false, false, false, Map.of("x-max-length", 5));
+        old.publish("c", 0, 1);
+        Node node = start("new", link("federations", old.port(), "queues: [a, b, c]")).declare("a", "b", "c");
+
+        for (String queue : List.of("a", "b")) {
+            old.publish(queue, 0, 1);
+            node.consume(queue, 1, true);
+            eventually(() -> assertThat(node.status().toString()).contains("'" + queue + "' is auto-delete"));
+            old.awaitReady(queue, 1);
+        }
+        node.consume("c", 1, true).awaitInOrder(1);
+    }
+
+    @Test
+    void shouldSkipAnOversizedMessageAndMoveMoreThanFitsInMemory() throws Exception {
+        Node old = start("old", "").declare("q", "back");
+        old.channel.basicPublish("", "q", null, new byte[1 << 20]);
+        Node node = start("new", "limits: {connection-memory: 4MiB}\n" + link("federations", old.port(), "queues: [q]")
+                + link("bridges", old.port(), "queues: [back], forward: always").replace("name: link", "name: out"))
+                .declare("q");
+        BlockingQueue<Integer> sizes = new LinkedBlockingQueue<>();
+        node.channel.basicConsume("q", true, (_, delivery) -> sizes.add(delivery.getBody().length), _ -> {});
+        eventually(() -> assertThat(node.broker.links().stream().flatMap(each -> each.links().stream()))
+                .anyMatch(link -> link.state() == BridgeState.REFUSED
+                        && link.toString().contains("limits.connection-memory")));
+
+        int limit = (4 << 20) / 5;
+        for (int i = 0; i < 8; i++) {
+            old.channel.basicPublish("", "q", null, new byte[limit]);
+            node.channel.basicPublish("", "back", null, new byte[limit - 2048]); // a bridge also counts the header
+        }
+
+        eventually(() -> assertThat(sizes).hasSizeGreaterThanOrEqualTo(8).containsOnly(limit));
+        old.awaitReady("back", 8);
+        node.broker.stop();
+        eventually(() -> assertThat(old.channel.basicGet("q", true)).isNotNull()
+                .matches(got -> got.getBody().length == 1 << 20));
+    }
 }
