@@ -74,6 +74,7 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
             case Packet.Filters filters -> subscriptions.change(filters);
             case Packet.End end -> end.action().run();
         }
+        publishes.reserveAck();
     }
 
     @Override

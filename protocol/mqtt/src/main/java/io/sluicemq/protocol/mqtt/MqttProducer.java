@@ -36,18 +36,27 @@ import org.jspecify.annotations.Nullable;
 final class MqttProducer extends ParkingProducer {
     private static final long MAX_ORDERED_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int MAX_UNACKNOWLEDGED = 0xFFFF;
+    private static final int ACK_BYTES = 128;
+    /** These count as part of the connection, so that one at its memory limit can still publish. */
+    private static final int UNCHARGED_ACKS = 32;
 
     private final MqttConnection connection;
     private final ResumableSession state;
     private final CommandQueue<Packet> commands;
     private final long sender;
-    private final ArrayDeque<Ack> ordered = new ArrayDeque<>(0);
+    private ArrayDeque<Ack> ordered = new ArrayDeque<>(0);
     /** The publishes with QoS 2 that are not complete, by packet identifier. */
-    private final Map<Integer, Ack> receiving = new HashMap<>(0);
+    private Map<Integer, Ack> receiving = new HashMap<>(0);
 
     private long nextId;
     private int pending;
     private int overtaken;
+    /** The PUBCOMP packets that wait for the journal. */
+    private int releasing;
+    private int ackCapacity = UNCHARGED_ACKS;
+    private boolean paused;
+    /** The text of the first refusal, which ends a connection of version 3. */
+    private String problem = "";
 
     /** The publishes with QoS 2 that count against the Receive Maximum (§4.9). As in Mosquitto, QoS 1 does not. */
     private int unreleased;
@@ -206,8 +215,7 @@ final class MqttProducer extends ParkingProducer {
             connection.fail(reason, text);
         } else {
             Ack ack = new Ack(packet);
-            ack.reason = reason;
-            ack.problem = text;
+            ack.setError(reason, text);
             ack.seal();
         }
     }
@@ -219,12 +227,15 @@ final class MqttProducer extends ParkingProducer {
             return;
         }
         pending++;
+        releasing++;
         unreleased = Math.max(0, unreleased - 1);
         state.release(packetId);
         state.whenDurable(() -> {
             if (open) {
                 DataTypeCodec.writeAck(connection.out(), Packet.PUBCOMP, packetId, ReasonCode.SUCCESS);
             }
+            releasing--;
+            onAcksSent();
             onCompleted();
         });
     }
@@ -248,6 +259,38 @@ final class MqttProducer extends ParkingProducer {
     private void sendCompleted() {
         while (!ordered.isEmpty() && ordered.getFirst().done) {
             ordered.removeFirst().send();
+        }
+        onAcksSent();
+    }
+
+    /**
+     * Charges connection memory for the acknowledgement of the next packet, or makes that packet wait for earlier ones.
+     * An overtaken publish does not count, because a blocked topic must not stop the others.
+     */
+    void reserveAck() {
+        if (!open || paused || ordered.size() + releasing < ackCapacity) {
+            return;
+        }
+        if (connection.session().connectionMemory().reserve((long) ackCapacity * ACK_BYTES) == null) {
+            ackCapacity *= 2;
+        } else {
+            paused = true;
+            commands.beginRequest();
+        }
+    }
+
+    private void onAcksSent() {
+        int waiting = ordered.size() + releasing;
+        if (paused && waiting <= ackCapacity / 2) {
+            paused = false;
+            loop().execute(commands::endRequest); // the broker may be admitting publishes
+        }
+        if (waiting == 0 && ackCapacity > UNCHARGED_ACKS) {
+            connection.session().connectionMemory().adjust((long) (UNCHARGED_ACKS - ackCapacity) * ACK_BYTES);
+            ackCapacity = UNCHARGED_ACKS;
+            // Neither collection shrinks by itself.
+            ordered = new ArrayDeque<>(UNCHARGED_ACKS);
+            receiving = receiving.isEmpty() ? new HashMap<>(0) : receiving;
         }
     }
 
@@ -283,7 +326,6 @@ final class MqttProducer extends ParkingProducer {
         final int type;
         final int packetId;
         int reason;
-        String problem = "";
         boolean blocked;
         boolean unordered;
         boolean done;
@@ -303,8 +345,12 @@ final class MqttProducer extends ParkingProducer {
         }
 
         void setError(BrokerError error) {
-            reason = ReasonCode.of(error);
-            problem = ClientError.of(error).description();
+            setError(ReasonCode.of(error), ClientError.of(error).description());
+        }
+
+        void setError(int code, String text) {
+            reason = code;
+            problem = problem.isEmpty() ? text : problem;
         }
 
         @Override

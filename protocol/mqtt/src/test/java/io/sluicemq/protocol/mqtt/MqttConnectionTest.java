@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
+import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.protocol.common.InMemoryBroker;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -167,5 +168,48 @@ class MqttConnectionTest extends MqttFixture {
                 .containsExactly("DISCONNECT 97");
         byte[] manyFilters = "\0\1t\0".repeat(100).getBytes(StandardCharsets.UTF_8);
         assertThat(other.call(MqttWireClient.packet(0x82, 1, (byte) 0, manyFilters))).containsExactly("DISCONNECT 97");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false", "true"})
+    void shouldChargeReleasesThatWaitForTheDisk(boolean disconnects) {
+        MqttWireClient client = connect("c");
+        MqttWireClient absent = connect("absent");
+        absent.subscribe("t");
+        absent.connection.drop();
+        ResourceLedger memory = broker.engine().connectionMemory();
+        long before = memory.used();
+
+        broker.withStalledDisk(() -> {
+            client.publish("t", QOS_1, "not durable yet");
+            for (int i = 0; i < 200; i++) {
+                assertThat(client.call(packet(0x62, 7))).isEmpty();
+            }
+            if (disconnects) {
+                client.connection.drop();
+            }
+            assertThat(memory.used()).isGreaterThan(before + 20_000);
+        });
+
+        assertThat(memory.used()).isEqualTo(disconnects ? 0 : before);
+    }
+
+    @Test
+    void shouldDelayPublishesWhileTheirAcknowledgementsFindNoMemory() {
+        fill("block");
+        MqttWireClient reader = connect("reader");
+        reader.subscribe("free");
+        MqttWireClient client = connect("c");
+        broker.engine().connectionMemory().capacity(1);
+
+        client.publish("block", QOS_1, "blocked");
+        for (int i = 0; i < 50; i++) {
+            assertThat(client.publish("free", QOS_1, "m")).isEmpty();
+        }
+        assertThat(reader.receiveAll()).hasSize(31);
+
+        broker.advance(Duration.ofSeconds(1));
+        assertThat(client.receive()).hasSize(50).containsOnly("PUBACK 00");
+        assertThat(reader.receiveAll()).hasSize(19);
     }
 }
