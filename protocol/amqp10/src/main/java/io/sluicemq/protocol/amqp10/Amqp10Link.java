@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
@@ -42,6 +43,10 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     private final int handle;
     private Phase phase = Phase.PENDING;
     private int memoryBytes;
+    /** The transactions with outcomes for this link's deliveries, which keep the link and its session on the heap. */
+    private int transactions;
+    /** The charge of a removed link that has {@link #transactions}. */
+    private long retainedBytes;
     private boolean attachSent;
     /** The error from deleting the terminus, reported in the broker's detach; null on success. */
     private @Nullable ErrorCondition cleanupError;
@@ -117,6 +122,25 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
 
     final int memoryBytes() {
         return memoryBytes;
+    }
+
+    final void onTransactionJoined() {
+        transactions++;
+        chargeIfRetained();
+    }
+
+    final void onTransactionLeft() {
+        if (--transactions == 0 && retainedBytes > 0) {
+            connection().session().connectionMemory().adjust(-retainedBytes);
+            retainedBytes = 0;
+        }
+    }
+
+    private void chargeIfRetained() {
+        if (phase == Phase.ENDED && released && transactions > 0 && retainedBytes == 0) {
+            retainedBytes = memoryBytes + ConnectionMemory.CHANNEL_BYTES;
+            connection().session().connectionMemory().adjust(retainedBytes);
+        }
     }
 
     final boolean attached() {
@@ -341,6 +365,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
 
     private void freeIfDone() {
         if (phase == Phase.ENDED && released) {
+            chargeIfRetained();
             session.onLinkRemoved(this);
         }
     }

@@ -238,6 +238,7 @@ final class Amqp10TransactionRegistry {
                 connection.settleLater(each.sent.delivery(), Outcome.REQUEUED);
             }
             connection.addMemoryBytes(-(long) RETIRED_BYTES * taken.size());
+            link.onTransactionLeft();
         }
 
         /** Adds an outcome. On commit, {@code state} is echoed to the receiver unless it has settled the delivery. */
@@ -247,6 +248,7 @@ final class Amqp10TransactionRegistry {
             List<Retired> ofLink = retired.computeIfAbsent(sent.link(), link -> new ArrayList<>());
             ofLink.add(new Retired(retirements++, sent, outcome, state, settled));
             if (ofLink.size() == 1) {
+                sent.link().onTransactionJoined();
                 sent.link().session().resume();
             }
         }
@@ -289,6 +291,7 @@ final class Amqp10TransactionRegistry {
         private void release() {
             long count = retired.values().stream().mapToLong(List::size).sum();
             connection.addMemoryBytes(-RETIRED_BYTES * count);
+            retired.keySet().forEach(ConsumerLink::onTransactionLeft);
             retired.clear();
             connection.session().connectionMemory().adjust(-chargedBytes);
             chargedBytes = 0;

@@ -61,7 +61,7 @@ final class ConsumerDispositionHandler {
                 if (disposition.getSettled()) {
                     link.removeSettled(sent);
                 }
-                transaction.retire(sent, outcome, remoteState, disposition.getSettled());
+                transaction.retire(sent, outcome, withoutDetails(remoteState), disposition.getSettled());
             }
             return;
         }
@@ -71,11 +71,20 @@ final class ConsumerDispositionHandler {
             sent.delivery().settle(outcome == null ? defaultOutcome() : outcome);
         } else if (outcome != null) {
             sent.markOutcomePending();
-            var completion = sent.settleCompletion(state);
+            var completion = sent.settleCompletion(withoutDetails(state));
             completion.addPending();
             sent.delivery().settle(outcome, completion);
             completion.seal();
         }
+    }
+
+    /** The state is retained until the broker echoes it, and its error or annotations could fill a frame. */
+    private static DeliveryState withoutDetails(DeliveryState state) {
+        if (state instanceof Modified modified) {
+            return new Modified().setDeliveryFailed(modified.isDeliveryFailed())
+                    .setUndeliverableHere(modified.isUndeliverableHere());
+        }
+        return state instanceof Rejected ? new Rejected() : state;
     }
 
     /** RabbitMQ's clients send {@code discard(annotations)} as modified, because rejected has no annotations. */

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.resource.ResourceLedger;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import org.apache.qpid.protonj2.types.Binary;
+import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Modified;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
@@ -12,11 +14,14 @@ import org.apache.qpid.protonj2.types.transactions.Declare;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
+import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.End;
+import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SessionError;
+import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.Test;
 
 /** State that lasts until the peer acts counts as connection memory. */
@@ -82,5 +87,46 @@ class Amqp10ConnectionMemoryTest {
 
         assertThat(((TransactionalState) partial.state).getTxnId().getLength()).isZero();
         assertThat(((TransactionalState) partial.state).getOutcome()).isNull();
+    }
+
+    @Test
+    void shouldChargeAClosedLinkUntilItsTransactionEnds() {
+        publishOne();
+        TransactionController controller = new TransactionController(peer);
+        controller.attach();
+        long before = memory.used();
+        Binary transaction = controller.declare();
+        peer.send(Amqp10TestPeer.receiver(0, "large", "q")
+                .setProperties(Map.of(Symbol.valueOf("padding"), "x".repeat(20_000))));
+        peer.expect(Attach.class);
+        peer.send(Amqp10TestPeer.credit(0, 0, 1));
+        peer.expect(Transfer.class);
+        peer.send(TransactionController.accept(transaction, 0, 0, true));
+
+        peer.send(new Detach().setHandle(0).setClosed(true));
+        peer.expect(Detach.class);
+        assertThat(memory.used()).isGreaterThan(before + 20_000);
+
+        controller.discharge(transaction, false);
+        assertThat(memory.used()).isEqualTo(before);
+    }
+
+    @Test
+    void shouldNotRetainTheErrorOfAnOutcome() {
+        publishOne();
+        peer.attachReceiver(0, "q");
+        peer.send(Amqp10TestPeer.credit(0, 0, 1));
+        peer.expect(Transfer.class);
+        Rejected rejected = new Rejected().setError(new ErrorCondition(AmqpError.INTERNAL_ERROR, "details"));
+
+        peer.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, 0, rejected).setSettled(false));
+
+        assertThat(((Rejected) peer.expect(Disposition.class).getState()).getError()).isNull();
+    }
+
+    private void publishOne() {
+        Amqp10TestPeer producer = Amqp10TestPeer.connected(lab);
+        producer.attachSender(0, "q");
+        producer.send(Amqp10TestPeer.send(0, 0, "m"));
     }
 }
