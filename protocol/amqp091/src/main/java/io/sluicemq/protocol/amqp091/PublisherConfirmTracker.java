@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
+import java.lang.ref.WeakReference;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -21,13 +22,14 @@ final class PublisherConfirmTracker {
         void confirm(long sequence, boolean multiple, boolean accepted);
     }
 
-    private static final int RETAINED_OUTCOMES = 128;
-
     private final Output output;
     private final UnackedDeliveries<Boolean, @Nullable Void> pending = new UnackedDeliveries<>();
+    private final long[] initial = new long[16];
     private long next = 1;
     /** The outcomes since the last flush: twice the sequence number, plus 1 if the publish was accepted. */
-    private long[] resolved = new long[16];
+    private long[] resolved = initial;
+    /** The array of the largest recent batch. The reference is weak because no ledger counts it. */
+    private @Nullable WeakReference<long[]> spare;
     private int resolvedCount;
 
     PublisherConfirmTracker(Output output) {
@@ -54,10 +56,20 @@ final class PublisherConfirmTracker {
         Boolean removed = pending.remove(sequence);
         assert removed != null : "confirmed twice";
         if (resolvedCount == resolved.length) {
-            resolved = Arrays.copyOf(resolved, resolvedCount * 2);
+            growResolved();
         }
         resolved[resolvedCount++] = sequence << 1 | (accepted ? 1 : 0);
         return resolvedCount == 1;
+    }
+
+    private void growResolved() {
+        long[] larger = spare == null ? null : spare.get();
+        if (larger == null || larger.length <= resolvedCount) {
+            larger = new long[resolvedCount * 2];
+            spare = new WeakReference<>(larger);
+        }
+        System.arraycopy(resolved, 0, larger, 0, resolvedCount);
+        resolved = larger;
     }
 
     /** Writes all resolved confirms. */
@@ -75,8 +87,6 @@ final class PublisherConfirmTracker {
             multiple = coveredByNext;
         }
         resolvedCount = 0;
-        if (resolved.length > RETAINED_OUTCOMES) {
-            resolved = new long[RETAINED_OUTCOMES];
-        }
+        resolved = initial;
     }
 }

@@ -2,11 +2,13 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.ManualLoop;
+import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -248,5 +250,26 @@ class PublisherConfirmTrackerTest {
 
         assertThat(confirms.pendingCount()).isOne();
         assertThat(confirms.capacity()).isLessThanOrEqualTo(64);
+    }
+
+    /** New arrays for each batch would take about 50 bytes per publish. */
+    @Test
+    void shouldReuseItsArraysInAFlowOfBatches() {
+        PublisherConfirmTracker confirms = new PublisherConfirmTracker((_, _, _) -> {});
+        ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+
+        long sequence = 0;
+        while (sequence < 500_000) {
+            for (int i = 0; i < 1000; i++) {
+                confirms.nextSequence();
+            }
+            for (int i = 0; i < 1000; i++) {
+                confirms.resolve(++sequence, true);
+            }
+            confirms.flush();
+        }
+
+        assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(8 * sequence);
     }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.common.consumer;
 
 import io.sluicemq.base.LoopOwned;
+import java.lang.ref.WeakReference;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -28,6 +29,14 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
     public interface Visitor<D, C extends @Nullable Object> {
         void visit(long id, D delivery, C consumer);
     }
+
+    private record Ring(long[] ids, @Nullable Object[] deliveries, @Nullable Object[] consumers) {}
+
+    /**
+     * Empty rings by the logarithm of their capacity, so that a flow of batches does not allocate them again and again.
+     * The reference is weak because no ledger counts them.
+     */
+    private @Nullable WeakReference<@Nullable Ring[]> spares;
 
     private long[] ids = {};
     private @Nullable Object[] deliveries = {};
@@ -62,16 +71,40 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
     }
 
     private void resize(int capacity) {
-        UnackedDeliveries<D, C> copy = new UnackedDeliveries<>();
-        copy.ids = new long[capacity];
-        copy.deliveries = new Object[capacity];
-        copy.consumers = new Object[capacity];
+        @Nullable Ring[] unused = Math.max(capacity, ids.length) > RETAINED_CAPACITY ? spares() : null;
+        Ring ring = unused == null ? null : unused[Integer.numberOfTrailingZeros(capacity)];
+        if (ring == null) {
+            ring = new Ring(new long[capacity], new Object[capacity], new Object[capacity]);
+        }
+        int to = 0;
         for (int slot = 0; slot < slots; slot++) {
-            if (deliveries[index(slot)] != null) {
-                visit(index(slot), false, copy::add);
+            int from = index(slot);
+            if (deliveries[from] != null) {
+                ring.ids[to] = ids[from];
+                ring.deliveries[to] = deliveries[from];
+                ring.consumers[to++] = consumers[from];
+                deliveries[from] = null;
+                consumers[from] = null;
             }
         }
-        replaceWith(copy);
+        if (unused != null) {
+            unused[Integer.numberOfTrailingZeros(capacity)] = null;
+            unused[Integer.numberOfTrailingZeros(ids.length)] = new Ring(ids, deliveries, consumers);
+        }
+        ids = ring.ids;
+        deliveries = ring.deliveries;
+        consumers = ring.consumers;
+        head = 0;
+        slots = live;
+    }
+
+    private @Nullable Ring[] spares() {
+        @Nullable Ring[] rings = spares == null ? null : spares.get();
+        if (rings == null) {
+            rings = new Ring[Integer.SIZE];
+            spares = new WeakReference<>(rings);
+        }
+        return rings;
     }
 
     private void replaceWith(UnackedDeliveries<D, C> other) {
