@@ -268,6 +268,11 @@ public final class BrokerProcess implements AutoCloseable {
         request(Request.REFUSE_PAGING);
     }
 
+    /** Injects a {@link io.sluicemq.testkit.ConversionFault} for the user {@code greedy}. */
+    public void stallConversions() throws IOException {
+        request(Request.STALL_CONVERSIONS);
+    }
+
     /** Creates a cluster from this node's configuration. */
     public void initCluster() throws IOException {
         request(Request.INIT_CLUSTER);

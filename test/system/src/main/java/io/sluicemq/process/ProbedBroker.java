@@ -4,6 +4,7 @@ import io.netty.buffer.PooledByteBufAllocator;
 import io.sluicemq.server.HeapTrimmer;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.testkit.ConversionFault;
 import io.sluicemq.testkit.PagingFault;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
@@ -27,6 +28,7 @@ final class ProbedBroker {
         LIVE_HEAP_BYTES,
         DIRECT_BYTES,
         REFUSE_PAGING,
+        STALL_CONVERSIONS,
         INIT_CLUSTER,
         LEADER
     }
@@ -65,6 +67,10 @@ final class ProbedBroker {
             case DIRECT_BYTES -> PooledByteBufAllocator.DEFAULT.metric().usedDirectMemory();
             case REFUSE_PAGING -> {
                 PagingFault.inject(broker);
+                yield "";
+            }
+            case STALL_CONVERSIONS -> {
+                ConversionFault.inject(broker, "greedy");
                 yield "";
             }
             case INIT_CLUSTER -> {

@@ -319,11 +319,12 @@ class HeapExhaustionTest {
         clients.add(() -> resource.rollback(xid));
     }
 
-    /** The consumers requeue their messages, so that the broker converts them again and again. */
+    /** A conversion ends within milliseconds, so those of the greedy user are stalled until their consumers end. */
     @ParameterizedTest
     @EnumSource
     @Exhausts(resource = Resource.CONVERSION_MEMORY, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
     void shouldConvertForOthersWhileOneUserWaitsForConversions(By by) throws Exception {
+        broker.process().stallConversions();
         var factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + broker.port());
         try (jakarta.jms.Connection producer = factory.createConnection(GREEDY, GREEDY)) {
             Session session = producer.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -335,9 +336,10 @@ class HeapExhaustionTest {
         Connection shared = connect();
         for (int i = 0; i < 12; i++) {
             Channel channel = (by == ONE_LARGE_HOLDER ? shared : connect()).createChannel();
-            channel.basicConsume("text" + i, (_, _) -> channel.basicRecover(), _ -> {});
+            channel.basicConsume("text" + i, (_, _) -> {}, _ -> {});
         }
 
+        eventually().until(() -> !broker.limitedHolders(Resource.CONVERSION_MEMORY).isEmpty());
         try (Connection bystander = broker.connect(BYSTANDER, "/")) {
             assertThat(bystander.createChannel().basicGet("text12", false).getBody()).hasSize(400_000);
         }

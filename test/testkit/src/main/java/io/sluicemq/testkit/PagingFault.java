@@ -86,7 +86,7 @@ public final class PagingFault {
         }
     }
 
-    private static void runOn(Loop loop, Runnable task) {
+    static void runOn(Loop loop, Runnable task) {
         if (loop instanceof ManualLoop manual) {
             manual.run(task);
         } else {
