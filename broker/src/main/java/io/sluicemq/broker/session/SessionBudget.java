@@ -55,6 +55,11 @@ final class SessionBudget implements ConnectionMemory {
         return holder;
     }
 
+    /** Returns the share for state on another loop, which must release its own charges. */
+    Share share() {
+        return memory;
+    }
+
     static long bytesOf(ConsumerSpec consumer) {
         return CONSUMER_BYTES + HeapSizeEstimator.ofValue(consumer.tag()) + HeapSizeEstimator.ofValue(consumer.queue())
                 + HeapSizeEstimator.ofValue(consumer.arguments()) + HeapSizeEstimator.ofSelector(consumer.filter());

@@ -87,7 +87,7 @@ public final class SessionConsumers implements ConsumerOperations {
         QueueConsumer consumer = proxy.newConsumer(
                 keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop, session);
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
-            consumer.acknowledgeCopies();
+            consumer.acknowledgeCopies(budget.share());
         }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);

@@ -8,6 +8,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import java.util.List;
@@ -165,8 +166,8 @@ public final class QueueConsumer {
     }
 
     /** Makes a browser of a non-destructive queue settle its deliveries. Call before it subscribes. */
-    public void acknowledgeCopies() {
-        copies = new UnsettledCopies();
+    public void acknowledgeCopies(Share connectionMemory) {
+        copies = new UnsettledCopies(connectionMemory);
     }
 
     /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
@@ -260,6 +261,9 @@ public final class QueueConsumer {
 
     /** Call after the consumer has ended, and after each settlement. */
     public void releaseIfUnused(Loop loop) {
+        if (ended && copies != null) {
+            copies.close();
+        }
         if (ended && unsettled == 0 && (copies == null || copies.isEmpty()) && owner instanceof Owner session) {
             owner = null;
             loop.send(clientLoop, session::onReleased);

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.entry;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
@@ -19,12 +20,22 @@ public final class UnsettledCopies {
 
     /** Further copies are pre-settled, so that a consumer which never acknowledges uses bounded memory. */
     private static final int MAX_COPIES = 1024;
+    private static final int FAILURE_BYTES = 96;
+    private static final int UNCHARGED_FAILURES = 4;
 
     private record Key(int priority, long sequence) {}
 
     /** The failed deliveries of the messages that are due again. A replaced message leaves its entry behind. */
-    private final SequencedMap<Key, Integer> failures = new LinkedHashMap<>(0);
+    private SequencedMap<Key, Integer> failures = new LinkedHashMap<>(0);
+    private final Share memory;
+    private int failureCapacity = UNCHARGED_FAILURES;
     private int unsettled;
+    private boolean closed;
+
+    /** @param memory the connection memory that is charged for failure counts until {@link #close} */
+    public UnsettledCopies(Share memory) {
+        this.memory = memory;
+    }
 
     /** Prepares a copy for its delivery, and returns whether the consumer must settle it. */
     public boolean add(QueueEntry copy) {
@@ -48,12 +59,31 @@ public final class UnsettledCopies {
         boolean again = (outcome == Outcome.REQUEUED || outcome == Outcome.RELEASED || outcome == Outcome.RETURNED)
                 && !(options.hasDeliveryLimit() && count > options.deliveryLimit());
         if (again && (count > 0 || copy.redelivered)) {
-            failures.put(keyOf(copy), count);
-            if (failures.size() > MAX_COPIES) {
-                failures.pollFirstEntry();
-            }
+            recordFailure(copy.message.priority(), copy.sequence, count);
         }
         return again;
+    }
+
+    void recordFailure(int priority, long sequence, int count) {
+        failures.put(new Key(priority, sequence), count);
+        if (failures.size() <= failureCapacity) {
+            return;
+        }
+        if (!closed && failureCapacity < MAX_COPIES && memory.tryAcquire((long) failureCapacity * FAILURE_BYTES)) {
+            failureCapacity *= 2;
+        } else {
+            failures.pollFirstEntry();
+        }
+    }
+
+    /** Releases the failure counts of a consumer that receives no more copies. May be called repeatedly. */
+    void close() {
+        closed = true;
+        if (failureCapacity > UNCHARGED_FAILURES) {
+            memory.release((long) (failureCapacity - UNCHARGED_FAILURES) * FAILURE_BYTES);
+            failureCapacity = UNCHARGED_FAILURES;
+            failures = new LinkedHashMap<>(0);
+        }
     }
 
     boolean isEmpty() {

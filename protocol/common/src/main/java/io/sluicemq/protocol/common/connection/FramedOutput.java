@@ -19,6 +19,7 @@ final class FramedOutput {
 
     /** Requests are not processed while more responses than this wait behind a body. */
     private static final int MAX_HELD_BYTES = 64 * 1024;
+    private static final int UNCHARGED_HELD_BYTES = 2048;
 
     private record Item(FramedBody frames, OutgoingBody body, int length, ByteBuf following, @Nullable TextScan scan) {}
 
@@ -27,6 +28,7 @@ final class FramedOutput {
 
     /** The body bytes that the current frame still needs. */
     private int missingBytes;
+    private int heldLimit = UNCHARGED_HELD_BYTES;
 
     FramedOutput(ProtocolConnection connection) {
         this.connection = connection;
@@ -51,10 +53,23 @@ final class FramedOutput {
     /** Returns the buffer for the frames that follow the last body. */
     ByteBuf heldOutput() {
         ByteBuf following = items.getLast().following();
-        if (following.readableBytes() > MAX_HELD_BYTES) {
-            connection.pauses().add(WaitReason.OUTPUT);
+        while (following.readableBytes() > heldLimit && !connection.pauses().has(WaitReason.OUTPUT)) {
+            // The buffer's capacity is up to twice its content.
+            if (heldLimit < MAX_HELD_BYTES && connection.session().connectionMemory().reserve(2L * heldLimit) == null) {
+                heldLimit *= 2;
+            } else {
+                connection.pauses().add(WaitReason.OUTPUT);
+                break;
+            }
         }
         return following;
+    }
+
+    private void releaseHeld() {
+        if (heldLimit > UNCHARGED_HELD_BYTES) {
+            connection.session().connectionMemory().adjust(2L * (UNCHARGED_HELD_BYTES - heldLimit));
+            heldLimit = UNCHARGED_HELD_BYTES;
+        }
     }
 
     void pump() {
@@ -63,6 +78,7 @@ final class FramedOutput {
                 Item sent = items.removeFirst();
                 connection.transport().out().writeBytes(sent.following());
                 if (!isHeld()) {
+                    releaseHeld();
                     connection.onHeldOutputSent();
                 }
                 sent.body().close();

@@ -14,10 +14,12 @@ import org.jspecify.annotations.Nullable;
 final class RecentPublishTargets {
 
     static final int MAX_TARGETS = 8;
+    /** Bounds all names together, because no ledger counts them. The latest target is always kept. */
+    private static final int MAX_NAME_CHARS = 512;
 
     private final List<Target> targets = new ArrayList<>(1);
     private @Nullable Target latest;
-    private int next;
+    private int nameChars;
 
     private static final class Target {
 
@@ -44,15 +46,25 @@ final class RecentPublishTargets {
                 return target;
             }
         }
-        if (targets.size() < MAX_TARGETS) {
-            targets.add(new Target());
+        String key = ConnectionDetails.Target.isNamedByKey(exchange) ? routingKey : null;
+        nameChars += charsOf(exchange, key);
+        Target target = null;
+        while (targets.size() == MAX_TARGETS || (nameChars > MAX_NAME_CHARS && !targets.isEmpty())) {
+            target = targets.removeFirst();
+            nameChars -= charsOf(target.exchange, target.key);
         }
-        Target target = targets.get(next);
-        next = (next + 1) % MAX_TARGETS;
+        if (target == null) {
+            target = new Target();
+        }
+        targets.add(target);
         target.exchange = exchange;
-        target.key = ConnectionDetails.Target.isNamedByKey(exchange) ? routingKey : null;
+        target.key = key;
         target.messages = 0;
         return target;
+    }
+
+    private static int charsOf(String exchange, @Nullable String key) {
+        return exchange.length() + (key == null ? 0 : key.length());
     }
 
     List<ConnectionDetails.Target> list(String producer) {

@@ -34,4 +34,15 @@ class RecentPublishTargetsTest {
                 .hasSize(RecentPublishTargets.MAX_TARGETS)
                 .contains(new Target("channel 1", "", "reply." + 3 * RecentPublishTargets.MAX_TARGETS, 1));
     }
+
+    @Test
+    void shouldTrackFewerTargetsWithLongNames() {
+        String prefix = "q".repeat(250);
+        for (int i = 0; i < 8; i++) {
+            targets.count("", prefix + i);
+        }
+
+        assertThat(targets.list("c"))
+                .containsExactly(new Target("c", "", prefix + 6, 1), new Target("c", "", prefix + 7, 1));
+    }
 }
