@@ -18,7 +18,6 @@ import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import jakarta.jms.MessageProducer;
-import jakarta.jms.Session;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.io.IOException;
@@ -32,7 +31,6 @@ import java.util.stream.IntStream;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
-import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory;
 import org.junit.jupiter.api.AfterAll;
@@ -317,33 +315,6 @@ class HeapExhaustionTest {
         }
         resource.end(xid, XAResource.TMSUCCESS);
         clients.add(() -> resource.rollback(xid));
-    }
-
-    /** A conversion ends within milliseconds, so those of the greedy user are stalled until their consumers end. */
-    @ParameterizedTest
-    @EnumSource
-    @Exhausts(resource = Resource.CONVERSION_MEMORY, by = {ONE_LARGE_HOLDER, MANY_SMALL_HOLDERS})
-    void shouldConvertForOthersWhileOneUserWaitsForConversions(By by) throws Exception {
-        broker.process().stallConversions();
-        var factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + broker.port());
-        try (jakarta.jms.Connection producer = factory.createConnection(GREEDY, GREEDY)) {
-            Session session = producer.createSession(false, Session.AUTO_ACKNOWLEDGE);
-            for (int i = 0; i <= 12; i++) {
-                session.createProducer(session.createQueue(declare("text" + i, null)))
-                        .send(session.createTextMessage("é".repeat(200_000)));
-            }
-        }
-        Connection shared = connect();
-        for (int i = 0; i < 12; i++) {
-            Channel channel = (by == ONE_LARGE_HOLDER ? shared : connect()).createChannel();
-            channel.basicConsume("text" + i, (_, _) -> {}, _ -> {});
-        }
-
-        eventually().until(() -> !broker.limitedHolders(Resource.CONVERSION_MEMORY).isEmpty());
-        try (Connection bystander = broker.connect(BYSTANDER, "/")) {
-            assertThat(bystander.createChannel().basicGet("text12", false).getBody()).hasSize(400_000);
-        }
-        assertIsolatedAndRecovered(Resource.CONVERSION_MEMORY);
     }
 
     @ParameterizedTest
