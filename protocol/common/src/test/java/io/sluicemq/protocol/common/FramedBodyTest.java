@@ -120,4 +120,22 @@ class FramedBodyTest {
         client.loop.loops().advance(TimeUnit.SECONDS.toNanos(11));
         assertThat(client.wire.aborted).isTrue();
     }
+
+    @ParameterizedTest
+    @CsvSource({"false", "true"})
+    void shouldPauseEarlyIfHeldFramesFindNoMemory(boolean exhausted) {
+        client.wire.writable = false;
+        client.run(() -> {
+            client.session().connectionMemory().adjust(exhausted ? Long.MAX_VALUE / 2 : 0);
+            client.write(new Frames(3), null, SHORT);
+            client.out().writeZero(10_000);
+            client.out().writeByte(0);
+        });
+        assertThat(client.wire.paused).isEqualTo(exhausted);
+
+        drainSocket();
+        assertThat(client.wire.writtenBytes()).hasSizeGreaterThan(10_000);
+        drainSocket();
+        assertThat(client.wire.paused).isFalse();
+    }
 }
