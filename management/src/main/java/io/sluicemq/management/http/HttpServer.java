@@ -367,6 +367,7 @@ public final class HttpServer implements AutoCloseable {
         private final InputStream in;
         private @Nullable Share permits;
         private boolean hasPermit;
+        private @Nullable Share memory;
         private long reservedBytes;
         private boolean read;
 
@@ -391,9 +392,7 @@ public final class HttpServer implements AutoCloseable {
         @Override
         public void admit(@Nullable String user) {
             connections.protect(request);
-            permits = requestPermits.share(user == null
-                    ? Holder.source(Holder.sourceAddress(String.valueOf(Request.getRemoteAddr(request))))
-                    : new Holder(null, Holder.Kind.USER, user));
+            permits = requestPermits.share(user == null ? source() : new Holder(null, Holder.Kind.USER, user));
             acquirePermit();
         }
 
@@ -402,8 +401,8 @@ public final class HttpServer implements AutoCloseable {
             hasPermit = true;
         }
 
-        private Share memory() {
-            return bodyMemory.share(Objects.requireNonNull(permits).holder());
+        private Holder source() {
+            return Holder.source(Holder.sourceAddress(String.valueOf(Request.getRemoteAddr(request))));
         }
 
         private static void acquire(Share share, long amount, String busyReason) {
@@ -433,7 +432,7 @@ public final class HttpServer implements AutoCloseable {
         void release() {
             releasePermit();
             if (reservedBytes > 0) {
-                memory().release(reservedBytes);
+                Objects.requireNonNull(memory).release(reservedBytes);
                 reservedBytes = 0;
             }
         }
@@ -458,7 +457,8 @@ public final class HttpServer implements AutoCloseable {
 
         private byte[] readFully() {
             long wanted = Math.min(length, options.maxRequestBytes());
-            acquire(memory(), wanted, "memory limit for HTTP request bodies reached");
+            memory = bodyMemory.share(permits == null ? source() : permits.holder());
+            acquire(memory, wanted, "memory limit for HTTP request bodies reached");
             reservedBytes = wanted;
             try {
                 byte[] bytes = in.readNBytes(options.maxRequestBytes() + 1);
