@@ -344,7 +344,7 @@ limits:
   #topology-memory: 20%
   # Maximum memory used by connections, channels, links and consumers. Above it new ones are refused. If it is
   # not set, the broker lowers it so that all memory limits fit the heap.
-  #connection-memory: 16%
+  #connection-memory: 20%
 
 # AMQP 1.0 settings.
 amqp10:

@@ -12,7 +12,7 @@ record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long conn
 
     static final int MESSAGE_PERCENT = 40;
     static final int TOPOLOGY_PERCENT = 20;
-    static final int CONNECTION_PERCENT = 16;
+    static final int CONNECTION_PERCENT = 20;
     static final long MIN_LIMIT_BYTES = 1L << 20;
 
     private static final long RESERVE_BYTES = 8L << 20;
@@ -20,20 +20,25 @@ record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long conn
 
     /**
      * Completes the configured limits, which are null if they are not set. Topology and connection memory default to
-     * their percentages, or in the same proportion to what is left if that is less. The result may not {@link #fits fit}.
+     * their percentages, or to what is left if that is less. If neither is set, topology memory takes at most five ninths
+     * of it. The result may not {@link #fits fit}.
      */
     static HeapPlan of(long heapBytes, @Nullable Long messages, @Nullable Long topology, @Nullable Long connections) {
         HeapPlan configured = new HeapPlan(heapBytes,
                 messages == null ? OptionType.percentOf(heapBytes, MESSAGE_PERCENT) : messages,
                 topology == null ? 0 : topology, connections == null ? 0 : connections);
-        int percent = (topology == null ? TOPOLOGY_PERCENT : 0) + (connections == null ? CONNECTION_PERCENT : 0);
-        // The largest heap of which these percentages still fit.
-        long base = Math.min(heapBytes, (heapBytes - configured.worstCaseBytes()) / Math.max(1, percent) * 100);
-        return new HeapPlan(heapBytes, configured.messageBytes,
-                topology == null ? Math.max(MIN_LIMIT_BYTES, OptionType.percentOf(base, TOPOLOGY_PERCENT)) : topology,
-                connections == null
-                        ? Math.max(MIN_LIMIT_BYTES, OptionType.percentOf(base, CONNECTION_PERCENT))
-                        : connections);
+        long left = heapBytes - configured.worstCaseBytes();
+        long forTopology = topology != null
+                ? topology
+                : defaultLimit(heapBytes, TOPOLOGY_PERCENT, connections == null ? left / 9 * 5 : left);
+        long forConnections = connections != null
+                ? connections
+                : defaultLimit(heapBytes, CONNECTION_PERCENT, topology == null ? left - forTopology : left);
+        return new HeapPlan(heapBytes, configured.messageBytes, forTopology, forConnections);
+    }
+
+    private static long defaultLimit(long heapBytes, int percent, long availableBytes) {
+        return Math.max(MIN_LIMIT_BYTES, Math.min(OptionType.percentOf(heapBytes, percent), availableBytes));
     }
 
     /** The memory that the broker may use for messages beyond their limit, and for duplicate IDs. */

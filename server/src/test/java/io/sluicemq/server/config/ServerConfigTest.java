@@ -141,7 +141,7 @@ class ServerConfigTest {
         long topologyMemory = config.limits().topologyMemory();
         assertThat(topologyMemory).isCloseTo(Runtime.getRuntime().maxMemory() / 5, within(100L));
         long connectionMemory = config.limits().connectionMemory();
-        assertThat(connectionMemory).isCloseTo(Runtime.getRuntime().maxMemory() * 4 / 25, within(100L));
+        assertThat(connectionMemory).isCloseTo(Runtime.getRuntime().maxMemory() / 5, within(100L));
         assertThat(config.limits())
                 .isEqualTo(new LimitsConfig(
                         10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, 2 << 20,

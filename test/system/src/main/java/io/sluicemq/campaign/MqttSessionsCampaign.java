@@ -51,12 +51,16 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         try (BrokerProcess broker = BrokerProcess.probed(heapMebibytes).temporaryData().start()) {
-            if (backlog > 0) {
-                runOffline(broker);
-            } else {
-                run(broker, false);
-                broker.restart();
-                run(broker, true);
+            try {
+                if (backlog > 0) {
+                    runOffline(broker);
+                } else {
+                    run(broker, false);
+                    broker.restart();
+                    run(broker, true);
+                }
+            } catch (IOException e) {
+                throw new AssertionError("a client failed: " + broker.log(), e);
             }
         }
         System.out.println("PASSED");
