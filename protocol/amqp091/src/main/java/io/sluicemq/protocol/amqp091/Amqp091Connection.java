@@ -272,8 +272,10 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         }
         BrokerError error = admitChannel();
         if (error != null) {
+            // Overload is temporary, so it has the same code as for every other method.
             fail(ProtocolFault.at(
-                    MethodId.CHANNEL_OPEN, ReplyCode.NOT_ALLOWED,
+                    MethodId.CHANNEL_OPEN,
+                    error instanceof BrokerError.Overloaded ? ReplyCode.RESOURCE_ERROR : ReplyCode.NOT_ALLOWED,
                     Amqp091ErrorMapper.of(error, MethodId.CHANNEL_OPEN).text()));
             return;
         }
