@@ -242,11 +242,13 @@ final class SpringAmqpChecks {
         var shared = new RabbitTemplate(pooling);
         for (int thread = 0; thread < 6; thread++) {
             String queue = thread < 2 ? "pool.full" : "pool.free";
-            Thread.ofPlatform().daemon().start(() -> {
+            var sender = new Thread(() -> {
                 for (int i = 0; i < 2_000; i++) {
                     shared.convertAndSend(queue, new byte[1_000]);
                 }
             });
+            sender.setDaemon(true);
+            sender.start();
         }
         await().until(() -> admin.getQueueInfo("pool.free").getMessageCount() == 8_000);
         assertThat(admin.getQueueInfo("pool.full").getMessageCount()).isLessThan(10);
