@@ -288,13 +288,16 @@ class FullDiskTest {
             consuming.basicConsume(QUEUE, false, (_, _) -> {}, _ -> {});
             Channel channel = connection.createChannel();
             channel.confirmSelect();
+            for (int number = 0; number < 6; number++) {
+                channel.basicPublish(
+                        "", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(number, 1_500_000));
+                channel.waitForConfirmsOrDie(30_000);
+            }
 
+            // A body that still fits would be blocked as a complete publish, which does not pause the connection.
             assertThatThrownBy(() -> {
-                for (int number = 0; number < DISK_MEBIBYTES; number++) {
-                    channel.basicPublish(
-                            "", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(number, 1_500_000));
-                    channel.waitForConfirms(30_000);
-                }
+                channel.basicPublish("", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(6, 8_000_000));
+                channel.waitForConfirms(30_000);
             }).hasMessageContaining("cannot store the message body");
 
             consuming.basicAck(0, true);
