@@ -41,6 +41,7 @@ public final class FeatureSimulation {
     private @Nullable SimulatedBroker broker;
     private SimulatedDisk disk = new SimulatedDisk();
     private long generation;
+    private long limitedGeneration = -1;
     private long step;
 
     /** @param events receives the counts of this run */
@@ -141,7 +142,10 @@ public final class FeatureSimulation {
             case 0, 1, 2, 3 -> crash();
             case 4 -> disk.failSync(1 + random.nextInt(3));
             case 5 -> disk.failWrite(1 + random.nextInt(5));
-            case 6 -> disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
+            case 6 -> {
+                limitedGeneration = generation;
+                disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
+            }
             case 7, 8 -> disk.setCapacityBytes(Long.MAX_VALUE);
             case 9, 10, 11 -> verify();
             case 16, 17 -> move();
@@ -228,6 +232,11 @@ public final class FeatureSimulation {
 
     SimulatedBroker broker() {
         return Objects.requireNonNull(broker);
+    }
+
+    /** Returns whether the disk has been nearly full since the last crash. */
+    boolean wasDiskLimited() {
+        return limitedGeneration == generation;
     }
 
     /** Returns the number of crashes so far. */

@@ -206,10 +206,12 @@ final class XaWorkload extends FeatureWorkload {
         }
     }
 
-    /** A memory limit may end a branch before it is prepared. After a journal failure, recovery decides. */
+    /** A limit may end a branch before it is prepared. After a journal failure, recovery decides. */
     private void onRefused(Branch branch, XaResult result) {
         if (!simulation.broker().hasFailed()) {
-            unless(branch.state != State.COMMITTING && result.description().matches(".*limit of \\d+ bytes.*"),
+            boolean limited = result.description().matches(".*limit of \\d+ bytes.*")
+                    || (simulation.wasDiskLimited() && result.description().contains("journal's reserve is exhausted"));
+            unless(branch.state != State.COMMITTING && limited,
                     "branch %s failed while %s: %s", branch.xid, branch.state, result);
             onRolledBack(branch);
         }
