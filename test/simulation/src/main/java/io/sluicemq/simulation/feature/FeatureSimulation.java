@@ -100,7 +100,7 @@ public final class FeatureSimulation {
 
     private void checkNothingRetained() {
         broker().driveUntil(() -> broker().retained() == 0, 5 * QUIET_NANOS);
-        unless(broker().retained() == 0, "%d records are kept for empty queues", broker().retained());
+        unless(broker().retained() == 0, "%d records are kept for empty queues: %s", broker().retained(), broker().counters());
     }
 
     private void open(long nowNanos) {
