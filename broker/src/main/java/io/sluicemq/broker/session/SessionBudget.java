@@ -76,10 +76,11 @@ final class SessionBudget implements ConnectionMemory {
             return null;
         }
         Share user = memory.parent();
-        if (!user.fits(CONNECTION_BYTES)) {
+        long neededBytes = 2 * CONNECTION_BYTES; // a connection is of no use without channels
+        if (!user.fits(neededBytes)) {
             String source = spec.name().replaceFirst(":\\d+ -> .*", "");
             memory = user.ledger().share(new Holder(user.holder(), Holder.Kind.SOURCE_ADDRESS, source));
-            if (!fitsSourceAllowance(2 * CONNECTION_BYTES)) { // a connection is of no use without channels
+            if (!fitsSourceAllowance(neededBytes)) {
                 return refuse(user);
             }
         }
