@@ -2,6 +2,7 @@ package io.sluicemq.simulation.feature;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressSpec;
@@ -82,11 +83,18 @@ final class AddressWorkload extends FeatureWorkload {
             return;
         }
         boolean exists = random.nextBoolean();
-        declared.remove(name);
-        Callback<@Nullable Void> done = client.<@Nullable Void>expect(_ -> {
+        Boolean existed = declared.remove(name);
+        Callback<@Nullable Void> done = Callback.then(() -> {
             changing.remove(name);
             declared.put(name, exists);
             simulation.count(FeatureEvent.ADDRESS_CHANGES, 1);
+        }, error -> {
+            if (exists && simulation.wasDiskLimited() && error instanceof BrokerError.Overloaded) {
+                changing.remove(name);
+                declared.compute(name, (_, _) -> existed); // a refusal changes nothing
+            } else {
+                client.onUnexpected(error);
+            }
         });
         client.loop.run(() -> {
             if (exists) {
