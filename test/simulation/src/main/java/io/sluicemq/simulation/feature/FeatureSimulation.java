@@ -82,6 +82,8 @@ public final class FeatureSimulation {
                 step();
             }
             verify();
+            // Publishes to the queues that were drained first may have waited for the memory of the later ones.
+            verify();
             workloads.forEach(FeatureWorkload::finish);
             checkNothingRetained();
             // Nothing that was acknowledged may return.
@@ -100,7 +102,8 @@ public final class FeatureSimulation {
 
     private void checkNothingRetained() {
         broker().driveUntil(() -> broker().retained() == 0, 5 * QUIET_NANOS);
-        unless(broker().retained() == 0, "%d records are kept for empty queues: %s", broker().retained(), broker().counters());
+        unless(broker().retained() == 0, "%d records are kept for empty queues: %s", broker().retained(),
+                broker().counters());
     }
 
     private void open(long nowNanos) {

@@ -274,7 +274,6 @@ final class XaWorkload extends FeatureWorkload {
 
     @Override
     void finish() {
-        drain(); // a commit may have waited for the memory that the other workloads have since freed
         // Each round prepares or completes a branch, and may thereby unblock the next one.
         for (int round = 0; round < 2 * MAX_BRANCHES && !branches.isEmpty(); round++) {
             List.copyOf(branches).forEach(this::advance);
