@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
@@ -156,26 +155,18 @@ class AdminSocketIT {
     @Test
     void shouldLimitConnections() throws Exception {
         List<SocketChannel> idle = new ArrayList<>();
-        try (AdminSocket socket = AdminSocket.open(directory, () -> AdminSocketIT::echo)) {
+        HttpOptions patient = HttpOptions.of("localhost", 0).withTimeouts(Duration.ofHours(1), Duration.ofHours(1));
+        try (AdminSocket socket = AdminSocket.open(directory, patient, () -> AdminSocketIT::echo)) {
             for (int i = 0; i < 16; i++) {
                 idle.add(connect(socket));
             }
-            // A further connection is served only after one of the sixteen has ended.
-            SocketChannel waiting = connect(socket);
-            idle.add(waiting);
-            waiting.write(ByteBuffer.wrap(GET.getBytes(StandardCharsets.UTF_8)));
-            for (SocketChannel each : idle.subList(0, 16)) {
-                each.write(ByteBuffer.wrap("GET / HTTP/1.1\r\nHost: x\r\n\r\n".getBytes(StandardCharsets.UTF_8)));
-                assertThat(each.read(ByteBuffer.allocate(1024))).isPositive();
-            }
-            waiting.configureBlocking(false);
-            assertThat(waiting.read(ByteBuffer.allocate(1))).isZero();
+            // A further connection is served only after the server has closed one of the sixteen.
+            assertThat(raw(socket, GET)).contains(" 200 ");
 
-            idle.removeFirst().close();
-
-            waiting.configureBlocking(true);
-            assertThat(Channels.newInputStream(waiting).readAllBytes()).asString(StandardCharsets.UTF_8)
-                    .contains(" 200 ");
+            await().atMost(LONG).untilAsserted(() -> assertThat(idle).anySatisfy(each -> {
+                each.configureBlocking(false);
+                assertThat(each.read(ByteBuffer.allocate(1))).isEqualTo(-1);
+            }));
         } finally {
             for (SocketChannel channel : idle) {
                 channel.close();
