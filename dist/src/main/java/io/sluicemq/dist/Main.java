@@ -1,6 +1,7 @@
 package io.sluicemq.dist;
 
 import io.sluicemq.cli.HelpRenderer;
+import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
 import io.sluicemq.cli.admin.AuthCommand;
@@ -61,15 +62,20 @@ import picocli.CommandLine.Spec;
         })
 public final class Main implements Runnable {
 
-    /** In help order. */
-    private static final List<String> COMMANDS = List.of(
-            "serve", "user", "group", "auth",
-            "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "subscribe", "request",
-            "browse", "purge", "move", "copy", "retry", "deliver", "export-messages", "import-messages",
-            "pause", "resume", "close", "limit", "link", "xa", "cluster", "shard",
-            "reload",
-            "context", "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
+    private static final List<Section> SECTIONS = List.of(
+            Section.of("Run a broker", "serve", "config", "reload", "import"),
+            Section.of("Inspect and diagnose", "status", "get", "describe", "top", "why"),
+            Section.of("Send and receive", "send", "receive", "subscribe", "request"),
+            Section.of("Manage resources", "declare", "delete", "limit", "pause", "resume", "close", "xa"),
+            Section.of("Manage stored messages",
+                    "browse", "move", "copy", "retry", "deliver", "purge", "export-messages", "import-messages"),
+            Section.of("Control access", "user", "group", "auth"),
+            Section.of("Connect brokers", "cluster", "shard", "link"),
+            Section.of("Back up and repair", "backup", "journal"),
+            Section.of("Tools", "context", "bench", "aot-cache", "completion", "help", "version"));
+
+    private static final List<String> COMMANDS =
+            SECTIONS.stream().flatMap(section -> section.commands().stream()).toList();
 
     /** Commands that need all other commands loaded. */
     private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "help");
@@ -104,7 +110,7 @@ public final class Main implements Runnable {
     static CommandLine commandLine(List<String> commands) {
         CommandLine main = new CommandLine(new Main());
         commands.forEach(name -> main.addSubcommand(name, command(name)));
-        return HelpRenderer.install(main);
+        return HelpRenderer.install(main, SECTIONS);
     }
 
     static List<String> commands() {

@@ -23,7 +23,8 @@ class MainIT {
     @Test
     void shouldListItsCommands() {
         assertThat(run("--help")).isZero();
-        assertThat(out.toString()).contains("serve", "user", "reload", "why", "get", "bench", "journal");
+        assertThat(out.toString()).containsSubsequence("Run a broker:", "  serve ", "Inspect and diagnose:", "  why ")
+                .containsSubsequence(Main.commands().stream().map(name -> "\n  " + name + " ").toList());
     }
 
     @Test

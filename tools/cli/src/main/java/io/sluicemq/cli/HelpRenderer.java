@@ -19,14 +19,35 @@ public final class HelpRenderer {
 
     private HelpRenderer() {}
 
-    /** Installs this layout on a command and its subcommands. */
-    public static CommandLine install(CommandLine command) {
+    /** The commands that the top-level help lists under one heading. */
+    public record Section(String heading, List<String> commands) {
+
+        public static Section of(String heading, String... commands) {
+            return new Section(heading, List.of(commands));
+        }
+    }
+
+    /** Installs this layout on a command and its subcommands, which it lists in {@code commandSections}. */
+    public static CommandLine install(CommandLine command, List<Section> commandSections) {
         Map<String, IHelpSectionRenderer> sections = new LinkedHashMap<>(command.getHelpSectionMap());
         sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, HelpRenderer::options);
         sections.put(UsageMessageSpec.SECTION_KEY_FOOTER, HelpRenderer::footer);
         command.setHelpSectionMap(sections);
+        command.getHelpSectionMap().remove(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING);
+        command.getHelpSectionMap()
+                .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, help -> commands(help, commandSections));
         abbreviate(command);
         return command;
+    }
+
+    private static String commands(Help help, List<Section> sections) {
+        StringBuilder text = new StringBuilder();
+        for (Section section : sections) {
+            Map<String, Help> commands = new LinkedHashMap<>();
+            section.commands().forEach(name -> commands.computeIfAbsent(name, help.subcommands()::get));
+            text.append("%n%s:%n".formatted(section.heading())).append(help.commandList(commands));
+        }
+        return text.toString();
     }
 
     /** The connection options would otherwise crowd the parameters out of the synopsis. */
