@@ -47,9 +47,9 @@ class LinkCommandsIT {
             assertThat(get(a, "/api/flow", "guest")).contains("\"state\":\"no-credit\"");
             assertThat(get(a, "/api/settings", "guest")).contains("to-b").doesNotContain("hunter2");
             assertThat(get(a, "/metrics", "guest")).contains(
-                    "sluicemq_link_connections{link=\"to-b\",vhost=\"/\"} 1",
-                    "sluicemq_link_sent_total{link=\"to-b\",vhost=\"/\"} 3",
-                    "sluicemq_link_destinations{link=\"to-b\",state=\"no-credit\",vhost=\"/\"} 1");
+                    "sluicemq_link_connections{link=\"to-b\",virtual_host=\"/\"} 1",
+                    "sluicemq_link_sent_total{link=\"to-b\",virtual_host=\"/\"} 3",
+                    "sluicemq_link_destinations{link=\"to-b\",state=\"no-credit\",virtual_host=\"/\"} 1");
             for (String path : List.of("/api/links", "/api/why", "/api/why/history", "/api/flow")) {
                 assertThat(get(a, path, "tenant")).doesNotContain("to-b");
             }

@@ -40,16 +40,24 @@ final class ConfigReloader {
     /** Null unless the broker was started as a shard. */
     private @Nullable ShardsConfig shards;
 
+    /** Volatile, so that a scrape does not wait for a reload. */
+    private volatile Map<String, Instant> tlsExpiries;
+
     ConfigReloader(BrokerRuntime runtime, ReloadableConfig.LoadedConfig loaded) {
         this.runtime = runtime;
         this.started = loaded;
         this.current = loaded;
+        this.tlsExpiries = loaded.tlsExpiries();
         this.shards = loaded.shards();
         this.httpTls = loaded.config().http().enabled() ? loaded.httpTls() : null;
     }
 
     synchronized ConfigValues settings() {
         return current.settings();
+    }
+
+    Map<String, Instant> tlsExpiries() {
+        return tlsExpiries;
     }
 
     synchronized Map<String, Instant> certificateExpiries() {
@@ -78,6 +86,7 @@ final class ConfigReloader {
         reloadTls(next, applied, needRestart);
         runtime.configureIdentityProviders(next);
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
+        tlsExpiries = next.tlsExpiries();
         // After the node's own settings, which may be what it needs to reach a leader.
         try {
             runtime.settings().reload(next, actor, applied, needRestart);

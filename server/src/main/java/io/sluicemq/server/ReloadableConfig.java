@@ -1,5 +1,9 @@
 package io.sluicemq.server;
 
+import java.time.Instant;
+import java.util.function.BiConsumer;
+import io.sluicemq.transport.TlsFiles;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -77,6 +81,22 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         @Nullable
         TlsServerContext httpTls() {
             return tls.get(HTTP);
+        }
+
+        /** Returns when the certificates of each section stop working. */
+        Map<String, Instant> tlsExpiries() {
+            Map<String, Instant> all = new HashMap<>();
+            tls.forEach((name, each) -> all.put(name.equals(HTTP) ? "http" : "listeners." + name, each.validUntil()));
+            BiConsumer<String, BridgeTlsConfig> add = (section, files) -> TlsFiles
+                    .expiry(files.chain(), files.trusted()).ifPresent(expiry -> all.put(section, expiry));
+            links.forEach(link -> add.accept(link.policy().mode().kind() + "s." + link.name(), link.peer().tls()));
+            if (cluster != null) {
+                add.accept("cluster", cluster.clientTls());
+            }
+            if (shards != null) {
+                add.accept("shards", shards.tls());
+            }
+            return Map.copyOf(all);
         }
     }
 

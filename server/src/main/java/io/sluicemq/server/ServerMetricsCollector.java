@@ -63,7 +63,7 @@ final class ServerMetricsCollector {
                 MessageIdAliases.sizeBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
                 journal.map(each -> of(each)), status, policies, runtime.users().authenticator().external().status(),
-                resources));
+                resources, runtime.reloader().tlsExpiries()));
     }
 
     private static ListenerMetrics of(ListenerCounters counters) {

@@ -1,5 +1,8 @@
 package io.sluicemq.transport;
 
+import java.time.Instant;
+import java.util.Optional;
+import java.util.function.Function;
 import io.sluicemq.transport.TlsFileException.Part;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -77,6 +80,16 @@ public final class TlsFiles {
             throw new TlsFileException(Part.CLIENT_CA, "the trust store shows no certificate; check ca-password", null);
         }
         return found;
+    }
+
+    /**
+     * Returns when the first certificate of the chain or the last trusted one expires; empty if there are none. An
+     * expired CA beside a valid one is normal after a rotation.
+     */
+    public static Optional<Instant> expiry(List<X509Certificate> chain, List<X509Certificate> trusted) {
+        Function<X509Certificate, Instant> end = each -> each.getNotAfter().toInstant();
+        return Stream.concat(chain.stream().map(end), trusted.stream().map(end).max(Instant::compareTo).stream())
+                .min(Instant::compareTo);
     }
 
     /** Returns null if the file is not a key store. */

@@ -60,12 +60,14 @@ public final class TlsServerContext {
 
     private final SslContext context;
     private final X509Certificate leaf;
+    private final Instant validUntil;
     private final Version minVersion;
     private final byte[] fingerprint;
 
-    private TlsServerContext(SslContext context, X509Certificate leaf, Version minVersion, byte[] fingerprint) {
+    private TlsServerContext(SslContext context, X509Certificate leaf, Instant validUntil, Version minVersion, byte[] fingerprint) {
         this.context = context;
         this.leaf = leaf;
+        this.validUntil = validUntil;
         this.minVersion = minVersion;
         this.fingerprint = fingerprint;
     }
@@ -104,7 +106,8 @@ public final class TlsServerContext {
             builder.trustManager(issuers);
         }
         try {
-            return new TlsServerContext(builder.build(), chain[0], minVersion,
+            return new TlsServerContext(builder.build(), chain[0],
+                    TlsFiles.expiry(identity.chain(), List.of(issuers)).orElseThrow(), minVersion,
                     fingerprint(chain, issuers, clientAuth + " " + minVersion));
         } catch (SSLException e) {
             throw new TlsFileException(Part.CERTIFICATE, "invalid certificate: " + e.getMessage(), e);
@@ -133,8 +136,9 @@ public final class TlsServerContext {
         return Arrays.equals(fingerprint, other.fingerprint);
     }
 
+    /** Returns the {@linkplain TlsFiles#expiry expiry} of the chain and the client CAs. */
     public Instant validUntil() {
-        return leaf.getNotAfter().toInstant();
+        return validUntil;
     }
 
     @Override

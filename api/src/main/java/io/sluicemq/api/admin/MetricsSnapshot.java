@@ -38,8 +38,17 @@ public record MetricsSnapshot(
         HistogramData confirmNanos,
         HistogramData blockedNanos,
         long creditProducers,
-        List<QueueView> queues,
+        List<QueueMetrics> queues,
         List<AddressMetrics> addresses) {
+
+    /**
+     * A queue with the values that only periodic sampling provides.
+     *
+     * @param oldestMillis the age of the oldest ready message, even if it is paged out; -1 if there is none, it has not
+     *     been read yet or the queue is meant to keep its messages
+     * @param stalledNanos the longest time for which a consumer has had deliveries without finishing one
+     */
+    public record QueueMetrics(QueueView view, long oldestMillis, long stalledNanos) {}
 
     public record ProtocolMetrics(long connections, long channels, long consumers) {
 

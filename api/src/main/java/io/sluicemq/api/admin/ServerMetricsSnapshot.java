@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import java.time.Instant;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.HistogramData;
@@ -17,6 +18,7 @@ import java.util.Optional;
  * @param readDelays indexed by event loop
  * @param journal empty on a cluster node that does not lead
  * @param policies one element per virtual host that has stored policies
+ * @param tlsExpiries when the loaded certificates stop working, by configuration section
  */
 public record ServerMetricsSnapshot(
         Map<String, ListenerMetrics> listeners,
@@ -29,7 +31,8 @@ public record ServerMetricsSnapshot(
         List<BridgeStatus> links,
         List<PolicyMetrics> policies,
         List<IdentityProviderStatus> identityProviders,
-        List<ResourceUsage> resources) {
+        List<ResourceUsage> resources,
+        Map<String, Instant> tlsExpiries) {
 
     /** The number of one virtual host's stored policies, and the length of their text. */
     public record PolicyMetrics(int count, int characters) {}

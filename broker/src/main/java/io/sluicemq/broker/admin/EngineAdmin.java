@@ -146,8 +146,8 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<MetricsSnapshot> metrics() {
         List<QueueDescriptor> all = new ArrayList<>();
         hosts.keySet().forEach(name -> all.addAll(queues(name)));
-        return new MetricsCollector(hosts.values(), contexts, sessions)
-                .collect(() -> onQueues(all, MetricsCollector.QueueSample::of));
+        MetricsCollector collector = new MetricsCollector(hosts.values(), contexts, sessions);
+        return collector.collect(() -> onQueues(all, collector::sample));
     }
 
     @Override

@@ -1,5 +1,8 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
+import java.util.Objects;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
@@ -36,14 +39,23 @@ import java.util.function.Supplier;
 /** Collects a metrics snapshot, reading each value on its own loop. Immutable; may be called from any thread. */
 record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
 
-    /** The account is present only if it has limits, blocked producers, drops or rejections. */
-    record QueueSample(QueueView view, Optional<AccountSample> account) {
+    /** The average number of a loop's queues that may read a paged message for one snapshot. */
+    private static final int AGE_READS_PER_LOOP = 128;
 
-        static QueueSample of(QueueDescriptor info, Queue queue) {
-            return new QueueSample(
-                    AdminViewMapper.view(info, queue),
-                    AccountSample.of(queue.account(), queue.loop().nanoTime()));
-        }
+    /** The account is present only if it has limits, blocked producers, drops or rejections. */
+    record QueueSample(QueueMetrics metrics, Optional<AccountSample> account) {}
+
+    /** Call on the queue's loop. */
+    QueueSample sample(QueueDescriptor info, Queue queue) {
+        boolean awaitsConsumers =
+                !queue.options().nonDestructive() && queue.role().has(QueueRole.Rule.ADDRESS_SETTINGS);
+        int readPeriod = 1 + contexts[queue.loop().index()].queues.size() / AGE_READS_PER_LOOP;
+        long oldest = awaitsConsumers
+                ? queue.gauges().sampleOldestMillis(readPeriod, Objects.hash(info.virtualHost(), info.name()))
+                : -1;
+        return new QueueSample(
+                new QueueMetrics(AdminViewMapper.view(info, queue), oldest, queue.gauges().sampleStalledNanos()),
+                AccountSample.of(queue.account(), queue.loop().nanoTime()));
     }
 
     /** Taken on the account's home loop. */
@@ -120,7 +132,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
                     others.resultNow().forEach(sample -> addresses.add(sample.with(credit)));
                     return sum(
                             loops.resultNow(), alarm,
-                            queues.resultNow().stream().map(QueueSample::view).toList(), addresses);
+                            queues.resultNow().stream().map(QueueSample::metrics).toList(), addresses);
                 });
     }
 
@@ -141,7 +153,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     }
 
     private MetricsSnapshot sum(
-            List<LoopSample> loops, Optional<ResourceAlarmView> alarm, List<QueueView> queues,
+            List<LoopSample> loops, Optional<ResourceAlarmView> alarm, List<QueueMetrics> queues,
             List<AddressMetrics> addresses) {
         BrokerCounters counters = BrokerCounters.ZERO;
         Map<String, ProtocolMetrics> protocols = new TreeMap<>();

@@ -24,6 +24,7 @@ public final class QueueGauges {
             @Nullable ConsumerLag lag, long slowMillis) {}
 
     private final QueueCoordinator queue;
+    private int ageSamples;
 
     QueueGauges(QueueCoordinator queue) {
         this.queue = queue;
@@ -121,6 +122,30 @@ public final class QueueGauges {
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
                 queue.consumerOperations.isPausedByOperator(),
                 queue.rates.sample(queue.loop().nanoTime()), queue.rates.enqueued(), queue.dequeue.removals());
+    }
+
+    /**
+     * Returns the age of the oldest ready message in milliseconds; -1 if there is none or it has not been read yet.
+     *
+     * @param readPeriod one in this many calls may read a paged message
+     * @param readOffset determines which call that is
+     */
+    public long sampleOldestMillis(int readPeriod, int readOffset) {
+        boolean mayRead = Math.floorMod(readOffset + ageSamples++, readPeriod) == 0;
+        long oldest = queue.slowConsumers.ages().sampledMillis(mayRead);
+        return oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest);
+    }
+
+    /** Returns the longest {@linkplain QueueConsumer#sampleStalledNanos stall} of a client's consumer. */
+    public long sampleStalledNanos() {
+        long now = queue.loop().nanoTime();
+        long longest = 0;
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            if (consumer.isLocal() && !consumer.isAdmin()) {
+                longest = Math.max(longest, consumer.sampleStalledNanos(now));
+            }
+        }
+        return longest;
     }
 
     /** Returns statistics for each consumer, in no particular order. */

@@ -16,17 +16,17 @@ final class BridgeMetrics {
 
     static final List<MetricDefinition> ALL = List.of(
             gauge("sluicemq_link_connections", "Open connections of a bridge or federation; 0 while it is down.",
-                    sum(entry -> entry.state() == BridgeState.FLOWING ? 1 : 0)).by("vhost", "link"),
+                    sum(entry -> entry.state() == BridgeState.FLOWING ? 1 : 0)).by("virtual_host", "link"),
             gauge("sluicemq_link_destinations", "Linked queues and topics, by [state](../guides/links.md#link-states).",
-                    BridgeMetrics::states).by("vhost", "link", "state"),
+                    BridgeMetrics::states).by("virtual_host", "link", "state"),
             counter("sluicemq_link_sent_total", "Messages sent to the other broker.", sum(BridgeStatus::sent))
-                    .by("vhost", "link"),
+                    .by("virtual_host", "link"),
             counter("sluicemq_link_received_total", "Messages received from the other broker.",
-                    sum(BridgeStatus::received)).by("vhost", "link"),
+                    sum(BridgeStatus::received)).by("virtual_host", "link"),
             gauge("sluicemq_link_in_doubt_messages",
                     "Messages held until the other broker reports whether it has them.",
                     sum(entry -> entry.links().stream().mapToLong(BridgeStatus.Destination::inDoubt).sum()))
-                    .by("vhost", "link"),
+                    .by("virtual_host", "link"),
             gauge("sluicemq_shard_connected", "1 if this shard is connected to the other shard, otherwise 0.",
                     (data, points) -> data.shards().ifPresent(network -> network.list().peers().forEach(
                             peer -> points.add(network.unavailable(peer.name()) == null ? 1 : 0, peer.name()))))

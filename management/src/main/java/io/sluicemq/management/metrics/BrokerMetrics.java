@@ -1,5 +1,6 @@
 package io.sluicemq.management.metrics;
 
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
@@ -66,6 +67,12 @@ final class BrokerMetrics {
                         (data, points) -> points.add(1, data.version())),
                 gauge("sluicemq_start_time_seconds", "Broker start time in seconds since the Unix epoch.",
                         single(data -> data.startedMillis() / MILLIS)),
+                gauge("sluicemq_certificate_expiry_timestamp_seconds",
+                        "Expiry of the loaded certificate chain or of the last trusted CA, whichever is earlier, in"
+                                + " seconds since the Unix epoch. The label is the configuration section.",
+                        (data, points) -> data.server().tlsExpiries()
+                                .forEach((section, expiry) -> points.add(expiry.getEpochSecond(), section)))
+                        .by("section"),
                 counter("sluicemq_failed_tasks_total", "Event loop tasks that failed with an internal error.",
                         single(data -> data.server().failedTasks())),
                 gauge("sluicemq_scrape_duration_seconds", "Time taken to collect metrics from all event loops.",
@@ -331,9 +338,13 @@ final class BrokerMetrics {
                 gauge("sluicemq_queue_memory_bytes", "Size of the queue's ready messages in memory.",
                         perQueue(QueueView::residentBytes)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_oldest_message_age_seconds",
-                        "Age of the oldest ready message; absent if there is none or paging makes it unknown."
+                        "Age of the oldest ready message; absent if there is none, and for a non-destructive queue."
                                 + " For `(others)`, the maximum.",
-                        BrokerMetrics::ages).by(QUEUE_LABELS),
+                        queueSeconds(QueueMetrics::oldestMillis, MILLIS)).by(QUEUE_LABELS),
+                gauge("sluicemq_queue_consumer_stalled_seconds",
+                        "Longest time for which a consumer has held messages without settling one, or has not read"
+                                + " its presettled ones. For `(others)`, the maximum.",
+                        queueSeconds(QueueMetrics::stalledNanos, NANOS)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_consumers", "Consumers of a queue.",
                         perQueue(QueueView::consumers)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_producers_blocked", "Producers blocked on the queue.",
@@ -353,21 +364,21 @@ final class BrokerMetrics {
 
     private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state,
             ToLongFunction<QueueView> value) {
-        for (QueueView queue : data.requireEngine().queues().selected()) {
+        for (QueueView queue : selectedQueues(data)) {
             points.add(value.applyAsLong(queue), queue.descriptor().virtualHost(), queue.name(), state);
         }
         if (!data.requireEngine().queues().others().isEmpty()) {
-            points.add(data.requireEngine().queues().others().stream().mapToLong(value).sum(), "", OTHERS, state);
+            points.add(otherQueues(data).mapToLong(value).sum(), "", OTHERS, state);
         }
     }
 
     private static Source perQueue(ToDoubleFunction<QueueView> value) {
-        return perQueue(value, data -> data.requireEngine().queues().others().stream().mapToDouble(value).sum());
+        return perQueue(value, data -> otherQueues(data).mapToDouble(value).sum());
     }
 
     private static Source perQueue(ToDoubleFunction<QueueView> value, ToDoubleFunction<MetricsScrapeData> others) {
         return (data, points) -> {
-            for (QueueView queue : data.requireEngine().queues().selected()) {
+            for (QueueView queue : selectedQueues(data)) {
                 points.add(value.applyAsDouble(queue), queue.descriptor().virtualHost(), queue.name());
             }
             if (!data.requireEngine().queues().others().isEmpty()) {
@@ -376,14 +387,26 @@ final class BrokerMetrics {
         };
     }
 
-    private static void ages(MetricsScrapeData data, MetricSampleBuilder points) {
-        for (QueueView queue : data.requireEngine().queues().selected()) {
-            if (queue.oldestMillis() >= 0) {
-                points.add(queue.oldestMillis() / MILLIS, queue.descriptor().virtualHost(), queue.name());
+    /** A negative duration has no sample. */
+    private static Source queueSeconds(ToLongFunction<QueueMetrics> value, double perSecond) {
+        return (data, points) -> {
+            for (QueueMetrics queue : data.requireEngine().queues().selected()) {
+                if (value.applyAsLong(queue) >= 0) {
+                    points.add(value.applyAsLong(queue) / perSecond, queue.view().descriptor().virtualHost(),
+                            queue.view().name());
+                }
             }
-        }
-        data.requireEngine().queues().others().stream().mapToLong(QueueView::oldestMillis).filter(age -> age >= 0).max()
-                .ifPresent(age -> points.add(age / MILLIS, "", OTHERS));
+            data.requireEngine().queues().others().stream().mapToLong(value).filter(each -> each >= 0).max()
+                    .ifPresent(longest -> points.add(longest / perSecond, "", OTHERS));
+        };
+    }
+
+    private static List<QueueView> selectedQueues(MetricsScrapeData data) {
+        return data.requireEngine().queues().selected().stream().map(QueueMetrics::view).toList();
+    }
+
+    private static Stream<QueueView> otherQueues(MetricsScrapeData data) {
+        return data.requireEngine().queues().others().stream().map(QueueMetrics::view);
     }
 
     // ---- per-address metrics

@@ -43,7 +43,8 @@ final class ClusterMetrics {
 
     /** The other metrics that a node without an engine exports. */
     private static final Set<String> PROCESS =
-            Set.of("sluicemq_info", "sluicemq_start_time_seconds", "sluicemq_failed_tasks_total");
+            Set.of("sluicemq_info", "sluicemq_start_time_seconds", "sluicemq_failed_tasks_total",
+                    "sluicemq_certificate_expiry_timestamp_seconds");
 
     private ClusterMetrics() {}
 

@@ -1,5 +1,7 @@
 package io.sluicemq.management.metrics;
 
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
+import java.util.function.ToDoubleFunction;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
@@ -17,14 +19,24 @@ final class MetricsScrapeCache {
 
     private static final long MAX_AGE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** Each condition that has an alert has its own ranking, so that queues with another condition cannot hide it. */
+    private static final List<ToDoubleFunction<QueueMetrics>> QUEUE_RANKINGS = List.of(
+            queue -> queue.view().blockedProducers(),
+            queue -> queue.view().messages(),
+            queue -> queue.view().rates().inRate() + queue.view().rates().outRate(),
+            queue -> queue.view().consumers() > 0 ? queue.oldestMillis() : 0,
+            queue -> queue.view().consumers() == 0 ? queue.oldestMillis() : 0,
+            QueueMetrics::stalledNanos);
+
     private record SeriesKey(String virtualHost, String kind, String name) {}
 
     private final BrokerAdmin broker;
     private final ServerAdmin server;
     private final MetricsOptions options;
-    private final MonotonicCounterAggregator<QueueView> otherQueues = new MonotonicCounterAggregator<>(
-            3, queue -> new SeriesKey(queue.descriptor().virtualHost(), "queue", queue.name()),
-            queue -> new long[] {queue.rates().in(), queue.rates().out(), queue.rates().acknowledged()});
+    private final MonotonicCounterAggregator<QueueMetrics> otherQueues = new MonotonicCounterAggregator<>(
+            3, queue -> new SeriesKey(queue.view().descriptor().virtualHost(), "queue", queue.view().name()),
+            queue -> new long[] {
+                queue.view().rates().in(), queue.view().rates().out(), queue.view().rates().acknowledged()});
     private final MonotonicCounterAggregator<AddressMetrics> otherAddresses = new MonotonicCounterAggregator<>(
             2, address -> new SeriesKey(address.virtualHost(), address.kind(), address.address()),
             address -> new long[] {address.droppedMessages(), address.refusedMessages()});
@@ -56,13 +68,11 @@ final class MetricsScrapeCache {
             latest = null; // stays so on a node that has lost its engine
             latest = broker.metrics().thenCombine(server.metrics(), (metrics, process) -> {
                 synchronized (this) {
-                    TopNSelection<QueueView> queues = TopNSelection.of(
+                    TopNSelection<QueueMetrics> queues = TopNSelection.of(
                             metrics.queues(), options.queues(),
-                            Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost())
-                                    .thenComparing(QueueView::name),
-                            List.of(
-                                    QueueView::blockedProducers, QueueView::messages,
-                                    queue -> queue.rates().inRate() + queue.rates().outRate()));
+                            Comparator.comparing((QueueMetrics queue) -> queue.view().descriptor().virtualHost())
+                                    .thenComparing(queue -> queue.view().name()),
+                            QUEUE_RANKINGS);
                     TopNSelection<AddressMetrics> addresses = TopNSelection.of(
                             metrics.addresses(), options.addresses(),
                             Comparator.comparing(AddressMetrics::virtualHost)

@@ -1,5 +1,6 @@
 package io.sluicemq.management.metrics;
 
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MetricsSnapshot;
@@ -32,7 +33,7 @@ record MetricsScrapeData(
      */
     record Engine(
             MetricsSnapshot broker,
-            TopNSelection<QueueView> queues,
+            TopNSelection<QueueMetrics> queues,
             long[] queueSums,
             TopNSelection<AddressMetrics> addresses,
             long[] addressSums,

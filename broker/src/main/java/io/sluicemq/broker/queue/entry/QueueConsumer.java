@@ -94,6 +94,11 @@ public final class QueueConsumer {
     private @Nullable Owner owner;
     private int unsettled;
     private long settledMessages;
+
+    /** Its {@link #progress} when a sample first found it with unfinished deliveries, and the time of that sample. */
+    private long sampledProgress = -1;
+
+    private long sampledNanos;
     private long unsettledBytes;
     /** Null without slow-consumer settings. */
     public @Nullable ConsumerActivityListener listener;
@@ -233,6 +238,23 @@ public final class QueueConsumer {
     /** Includes presettled deliveries. */
     public long settledMessages() {
         return settledMessages;
+    }
+
+    /**
+     * Returns how long it has had unfinished deliveries without making progress. Only calls of this method observe the
+     * consumer, so a delivery costs no clock reading.
+     */
+    public long sampleStalledNanos(long nowNanos) {
+        boolean unfinished = isPresettled() ? unwrittenBytes() > 0 : unsettled > 0;
+        if (!unfinished || progress() != sampledProgress) {
+            sampledProgress = unfinished ? progress() : -1;
+            sampledNanos = nowNanos;
+        }
+        return nowNanos - sampledNanos;
+    }
+
+    private long progress() {
+        return isPresettled() ? writtenBytes : settledMessages;
     }
 
     public ConnectionIdentity client() {

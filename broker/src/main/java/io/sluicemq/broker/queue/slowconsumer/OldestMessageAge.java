@@ -73,6 +73,28 @@ public final class OldestMessageAge {
         return oldest;
     }
 
+    /**
+     * Like {@link #oldestReadyMillis}, but a paged level keeps the result of its last read until the next one is
+     * complete. A periodic caller therefore gets a result even if the head changes between all calls, as in a ring.
+     *
+     * @param mayRead whether this call may start a read
+     */
+    public long sampledMillis(boolean mayRead) {
+        long oldest = mayRead ? oldestReadyMillis() : Long.MAX_VALUE;
+        for (int level = 0; level < ready.levels(); level++) {
+            boolean wasRead = knownMillis.length > 0 && knownMillis[level] != 0;
+            if (isHeadPaged(ready, level)) {
+                oldest = wasRead ? Math.min(oldest, knownMillis[level]) : oldest;
+            } else {
+                oldest = Math.min(oldest, firstMillis(ready, level));
+                if (wasRead) {
+                    knownMillis[level] = 0;
+                }
+            }
+        }
+        return oldest;
+    }
+
     private static boolean isHeadPaged(ReadyMessages ready, int level) {
         return ready.first(level) == null
                 && ready.hasPaged(level)

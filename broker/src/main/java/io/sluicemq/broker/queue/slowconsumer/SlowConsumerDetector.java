@@ -57,6 +57,10 @@ public final class SlowConsumerDetector {
         this.offline = new OfflineSubscriptionCheck(queue, ages, listener);
     }
 
+    public OldestMessageAge ages() {
+        return ages;
+    }
+
     /** Returns the address limits as modified by the policy. */
     public EffectiveQueueLimits limits() {
         return limits;
