@@ -1,5 +1,5 @@
 # Prometheus alert rules for SluiceMQ. Add this file to `rule_files` and adjust the thresholds to your workload.
-# The metrics are documented in docs/reference/metrics.md.
+# docs/guides/runbook.md has the response to each alert, and docs/reference/metrics.md describes the metrics.
 groups:
   - name: sluicemq-flow
     rules:
@@ -10,10 +10,7 @@ groups:
           severity: warning
         annotations:
           summary: "A producer has been blocked on {{ $labels.address }} for {{ $value | humanizeDuration }}"
-          runbook: >-
-            The address is full and its policy blocks producers, which may time out. Run `sluicemq why ADDRESS` to see
-            the blocked producers and the consumers that could free capacity. Speed up or add consumers, or raise the
-            limit in address-settings (or through the HTTP API).
+          runbook: docs/guides/runbook.md#sluicemqproducersblocked
       - alert: SluiceMQQueueGrowing
         expr: >-
           sluicemq_queue_messages{state="ready"} > 1000
@@ -24,10 +21,18 @@ groups:
           severity: warning
         annotations:
           summary: "Queue {{ $labels.queue }} is growing: {{ $value }} messages, the oldest over five minutes old"
-          runbook: >-
-            Producers are faster than consumers. Compare sluicemq_queue_published_total with
-            sluicemq_queue_acknowledged_total. Check for missing consumers (sluicemq_queue_consumers), unacknowledged
-            messages (state="unsettled") and a paused queue. No messages are lost with the block or page policy.
+          runbook: docs/guides/runbook.md#sluicemqqueuegrowing
+      # In the series (others), whose virtual host is empty, the age and the consumers can belong to different queues.
+      - alert: SluiceMQQueueStuck
+        expr: >-
+          sluicemq_queue_oldest_message_age_seconds{virtual_host!=""} > 900
+          and sluicemq_queue_consumers > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.queue }} has consumers, but a message has waited for {{ $value | humanizeDuration }}"
+          runbook: docs/guides/runbook.md#sluicemqqueuestuck
       - alert: SluiceMQQueueWithoutConsumers
         expr: >-
           sluicemq_queue_messages{state="ready"} > 0
@@ -38,9 +43,23 @@ groups:
           severity: info
         annotations:
           summary: "Queue {{ $labels.queue }} has messages and no consumer"
-          runbook: >-
-            If this is a dead-letter queue, inspect it with `sluicemq browse`, then move or purge its messages.
-            Otherwise check the consuming application.
+          runbook: docs/guides/runbook.md#sluicemqqueuewithoutconsumers
+      - alert: SluiceMQConsumersStalled
+        expr: sluicemq_queue_consumer_stalled_seconds > 600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A consumer of {{ $labels.queue }} has finished no message for {{ $value | humanizeDuration }}"
+          runbook: docs/guides/runbook.md#sluicemqconsumersstalled
+      - alert: SluiceMQMessagesUnrouted
+        expr: increase(sluicemq_messages_unrouted_total[10m]) > 100
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanize }} messages reached no queue in ten minutes"
+          runbook: docs/guides/runbook.md#sluicemqmessagesunrouted
       - alert: SluiceMQMessagesDropped
         expr: sum by (job, instance, reason) (increase(sluicemq_messages_dropped_total{reason!="expired"}[10m])) > 0
         for: 0m
@@ -48,10 +67,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanize }} messages were dropped in ten minutes: {{ $labels.reason }}"
-          runbook: >-
-            `policy`, `ring` and `length-limit` follow from configured limits and may be intended. `rejected`: configure
-            a dead-letter address. `reply`: a requester reads its replies too slowly. `unconfirmed`: a blocked producer
-            disconnected and must resend its unconfirmed messages.
+          runbook: docs/guides/runbook.md#sluicemqmessagesdropped
       - alert: SluiceMQMessagesRefused
         expr: sum by (job, instance) (increase(sluicemq_messages_refused_total[10m])) > 0
         for: 0m
@@ -59,10 +75,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanize }} publishes were rejected in ten minutes"
-          runbook: >-
-            An address with the fail policy is full, a producer reached block-timeout, or a message exceeds its
-            address's limit. sluicemq_address_refused_total identifies the address. The messages were not stored, and
-            their producers were notified.
+          runbook: docs/guides/runbook.md#sluicemqmessagesrefused
       - alert: SluiceMQDeadLetters
         expr: sum by (job, instance) (rate(sluicemq_messages_dead_lettered_total[10m])) > 1
         for: 10m
@@ -70,9 +83,7 @@ groups:
           severity: info
         annotations:
           summary: "{{ $value | humanize }} messages per second are being dead-lettered"
-          runbook: >-
-            Messages are being rejected, exceeding their delivery limit or expiring. The x-death header has the queue
-            and reason. Check the consumers' logs and sluicemq_messages_redelivered_total.
+          runbook: docs/guides/runbook.md#sluicemqdeadletters
       - alert: SluiceMQSlowConsumers
         expr: sum by (job, instance) (sluicemq_slow_consumers) > 0
         for: 5m
@@ -80,9 +91,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} consumers have crossed their slow-consumer thresholds"
-          runbook: >-
-            Log event SMQ4001 names each consumer and the action taken. The flow policy blocks producers until the
-            consumer catches up; the delete policy disconnects it. Find the application's bottleneck or add instances.
+          runbook: docs/guides/runbook.md#sluicemqslowconsumers
       - alert: SluiceMQConsumersDisconnected
         expr: sum by (job, instance) (increase(sluicemq_consumers_disconnected_total[15m])) > 3
         for: 0m
@@ -90,9 +99,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanize }} slow consumers were disconnected in 15 minutes"
-          runbook: >-
-            Consumers may be reconnecting and being disconnected repeatedly, which redelivers their unsettled messages
-            each time. Fix the consumers or raise the threshold.
+          runbook: docs/guides/runbook.md#sluicemqconsumersdisconnected
   - name: sluicemq-resources
     rules:
       - alert: SluiceMQResourceAlarm
@@ -102,31 +109,38 @@ groups:
           severity: critical
         annotations:
           summary: "A memory or disk alarm blocks producers on {{ $labels.instance }}"
-          runbook: >-
-            Run `sluicemq why` to see the alarm and its largest holders. Memory: let consumers catch up, raise
-            message-memory, or look for messages that cannot be paged out. Disk: consume or purge those queues, free
-            space or raise storage.max-size. Consumers keep running, and producers resume automatically.
+          runbook: docs/guides/runbook.md#sluicemqresourcealarm
+      # The excluded resources raise an alarm or only slow their holder down.
+      - alert: SluiceMQShareExhausted
+        expr: sluicemq_resource_limited{resource!~"disk|message-memory|event-loop-time|search-index-memory"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A client of {{ $labels.instance }} has exhausted its share of {{ $labels.resource }}"
+          runbook: docs/guides/runbook.md#sluicemqshareexhausted
+      # A queue is blocked at about three quarters of the capacity. The capacity falls if another program fills the disk.
+      - alert: SluiceMQDiskFilling
+        expr: >-
+          clamp_min(0.75 * sluicemq_resource_capacity{resource="disk"} - sluicemq_resource_used{resource="disk"}, 0)
+          / (deriv(sluicemq_resource_used{resource="disk"}[5m])
+          - 0.75 * deriv(sluicemq_resource_capacity{resource="disk"}[5m]) > 0) < 3600
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will block producers in {{ $value | humanizeDuration }}"
+          runbook: docs/guides/runbook.md#sluicemqdiskfilling
       - alert: SluiceMQDiskLow
-        expr: sluicemq_disk_free_bytes < 3 * sluicemq_disk_free_limit_bytes
+        expr: >-
+          sluicemq_resource_used{resource="disk"} > 0.6 * sluicemq_resource_capacity{resource="disk"}
+          or ignoring (resource) sluicemq_disk_free_bytes < 3 * sluicemq_disk_free_limit_bytes
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Only {{ $value | humanize1024 }}B of disk space is free for the journal of {{ $labels.instance }}"
-          runbook: >-
-            Producers are blocked when free space falls below storage.disk-free-limit. If the journal is growing
-            (sluicemq_journal_segment_bytes, sluicemq_journal_retained_bytes), drain the largest queues. Otherwise
-            remove other files from the disk.
-      - alert: SluiceMQJournalNearLimit
-        expr: sluicemq_journal_segment_bytes > 0.9 * sluicemq_journal_limit_bytes
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "The journal of {{ $labels.instance }} is close to storage.max-size"
-          runbook: >-
-            Durable publishes are blocked at the limit. Drain or purge long queues, or raise the limit. If
-            sluicemq_journal_retained_bytes is much lower, compaction will reclaim the space.
+          summary: "{{ $labels.instance }} has little disk space left for messages"
+          runbook: docs/guides/runbook.md#sluicemqdisklow
       - alert: SluiceMQMemoryHigh
         expr: sluicemq_memory_used_bytes > 0.7 * sluicemq_memory_limit_bytes
         for: 10m
@@ -134,9 +148,7 @@ groups:
           severity: warning
         annotations:
           summary: "Messages use {{ $value | humanize1024 }}B of memory, over 70 % of the limit"
-          runbook: >-
-            At 80 % the broker pages messages out and, if that is not enough, blocks producers. Look for very
-            long queues, scheduled messages and consumers that hold many unacknowledged messages.
+          runbook: docs/guides/runbook.md#sluicemqmemoryhigh
       - alert: SluiceMQSyncsSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(sluicemq_journal_sync_seconds_bucket[10m]))) > 0.5
@@ -145,9 +157,7 @@ groups:
           severity: warning
         annotations:
           summary: "The 99th percentile of journal sync time is {{ $value | humanizeDuration }}"
-          runbook: >-
-            Confirms of durable messages wait for a sync. Check disk latency (iostat), snapshots and other writers.
-            Consider a dedicated disk for the journal.
+          runbook: docs/guides/runbook.md#sluicemqsyncsslow
       - alert: SluiceMQLoopLag
         expr: max by (job, instance, loop) (sluicemq_loop_lag_seconds) > 0.5
         for: 5m
@@ -155,10 +165,7 @@ groups:
           severity: warning
         annotations:
           summary: "Event loop {{ $labels.loop }} of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
-          runbook: >-
-            All connections and queues on the loop are delayed. Check CPU usage (process_cpu_seconds_total), GC pauses
-            (jvm_gc_collection_seconds) and the balance between loops (sluicemq_loop_connections,
-            sluicemq_loop_queues).
+          runbook: docs/guides/runbook.md#sluicemqlooplag
       # ZGC and Shenandoah report their concurrent work as "Cycles", which does not pause the broker.
       - alert: SluiceMQGarbageCollection
         expr: sum by (job, instance) (rate(jvm_gc_collection_seconds_sum{gc!~".*Cycles"}[5m])) > 0.1
@@ -167,9 +174,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} spends {{ $value | humanizePercentage }} of its time in GC pauses"
-          runbook: >-
-            The heap is probably too small; compare jvm_memory_used_bytes with jvm_memory_max_bytes. Increase it or
-            lower message-memory.
+          runbook: docs/guides/runbook.md#sluicemqgarbagecollection
       - alert: SluiceMQFileDescriptorsLow
         expr: process_open_fds > 0.6 * process_max_fds
         for: 5m
@@ -177,21 +182,28 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} open file descriptors, over 60 % of the limit"
-          runbook: >-
-            The largest user is refused at about 70 %. Raise the limit (LimitNOFILE in systemd) or look for a
-            connection leak (sluicemq_connections).
+          runbook: docs/guides/runbook.md#sluicemqfiledescriptorslow
   - name: sluicemq-broker
     rules:
+      # A target is a broker if the name of its job says so, or if it has recently exported a broker's metrics.
       - alert: SluiceMQDown
-        expr: absent(sluicemq_start_time_seconds)
+        expr: >-
+          up{job=~".*sluicemq.*"} == 0
+          or (up == 0 and on (job, instance) last_over_time(sluicemq_start_time_seconds[24h]))
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: "No SluiceMQ broker is being scraped"
-          runbook: >-
-            Check the Prometheus targets page and whether the broker is running. If it exited, its last log lines have
-            the cause. A journal failure stops the broker.
+          summary: "{{ $labels.instance }} does not respond to scrapes"
+          runbook: docs/guides/runbook.md#sluicemqdown
+      - alert: SluiceMQTargetsMissing
+        expr: absent(sluicemq_start_time_seconds)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus scrapes fewer SluiceMQ brokers than expected"
+          runbook: docs/guides/runbook.md#sluicemqtargetsmissing
       - alert: SluiceMQRestarted
         expr: changes(sluicemq_start_time_seconds[15m]) > 0
         for: 0m
@@ -199,9 +211,7 @@ groups:
           severity: info
         annotations:
           summary: "{{ $labels.instance }} was restarted"
-          runbook: >-
-            If the restart was unplanned, check the log for a journal failure and the system log for an out-of-memory
-            kill.
+          runbook: docs/guides/runbook.md#sluicemqrestarted
       - alert: SluiceMQInternalError
         expr: >-
           increase(sluicemq_failed_tasks_total[15m]) > 0
@@ -211,8 +221,23 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} had an internal error"
-          runbook: >-
-            Report a bug with the stack trace from the log and a description of the client workload.
+          runbook: docs/guides/runbook.md#sluicemqinternalerror
+      - alert: SluiceMQCertificateExpiring
+        expr: sluicemq_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate of {{ $labels.section }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook: docs/guides/runbook.md#sluicemqcertificateexpiring
+      - alert: SluiceMQIdentityProviderDown
+        expr: sluicemq_identity_provider_up == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the identity provider {{ $labels.provider }}"
+          runbook: docs/guides/runbook.md#sluicemqidentityproviderdown
       - alert: SluiceMQLoginsRefused
         expr: sum by (job, instance) (rate(sluicemq_logins_refused_total[5m])) > 1
         for: 5m
@@ -220,9 +245,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value | humanize }} logins per second are failing"
-          runbook: >-
-            An application has a wrong password, or a brute-force attack is in progress. Log event SMQ7001 has the
-            source address.
+          runbook: docs/guides/runbook.md#sluicemqloginsrefused
       - alert: SluiceMQMessagesQuarantined
         expr: sluicemq_messages_quarantined_total > 0
         for: 0m
@@ -230,8 +253,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $value | humanize }} corrupt messages were removed from their queues since startup"
-          runbook: >-
-            Check the disk. Log event SMQ5105 names the queues, and the quarantine directory keeps the segments.
+          runbook: docs/guides/runbook.md#sluicemqmessagesquarantined
       - alert: SluiceMQConnectionsRefused
         expr: sum by (job, instance, listener) (increase(sluicemq_listener_refused_total[10m])) > 0
         for: 0m
@@ -239,9 +261,9 @@ groups:
           severity: warning
         annotations:
           summary: "Listener {{ $labels.listener }} refused {{ $value | humanize }} connections in ten minutes"
-          runbook: >-
-            The broker reached limits.max-connections. Raise the limit, or
-            look for a client that opens a connection per message (sluicemq_listener_accepted_total).
+          runbook: docs/guides/runbook.md#sluicemqconnectionsrefused
+  - name: sluicemq-links
+    rules:
       - alert: SluiceMQLinkDown
         expr: sluicemq_link_connections == 0
         for: 2m
@@ -249,8 +271,7 @@ groups:
           severity: warning
         annotations:
           summary: "Link {{ $labels.link }} has no connection to the other broker"
-          runbook: >-
-            Run 'sluicemq get links' for the last error. Messages stay in their queues and the link keeps retrying.
+          runbook: docs/guides/runbook.md#sluicemqlinkdown
       - alert: SluiceMQLinkBlocked
         expr: sluicemq_link_destinations{state=~"refused|no-credit"} > 0
         for: 10m
@@ -258,8 +279,7 @@ groups:
           severity: warning
         annotations:
           summary: "Link {{ $labels.link }} has {{ $value }} queues in state {{ $labels.state }}"
-          runbook: >-
-            Run 'sluicemq why', which follows the cause into the other broker.
+          runbook: docs/guides/runbook.md#sluicemqlinkblocked
       - alert: SluiceMQLinkInDoubt
         expr: sluicemq_link_in_doubt_messages > 0
         for: 10m
@@ -267,8 +287,7 @@ groups:
           severity: warning
         annotations:
           summary: "Link {{ $labels.link }} holds {{ $value }} in-doubt messages"
-          runbook: >-
-            Restore the connection. If the other broker is permanently lost, run 'sluicemq link release'.
+          runbook: docs/guides/runbook.md#sluicemqlinkindoubt
   - name: sluicemq-shards
     rules:
       - alert: SluiceMQShardDisconnected
@@ -278,9 +297,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is not connected to shard {{ $labels.shard }}"
-          runbook: >-
-            Run 'sluicemq get shards' for the reason. Clients cannot reach the virtual hosts of that shard from here.
-
+          runbook: docs/guides/runbook.md#sluicemqsharddisconnected
       - alert: SluiceMQShardDegraded
         expr: sluicemq_shard_degraded == 1
         for: 2m
@@ -288,9 +305,7 @@ groups:
           severity: critical
         annotations:
           summary: "The shard of {{ $labels.instance }} does not agree with the catalog"
-          runbook: >-
-            Run 'sluicemq get shards' for the reason and the action. Its data directory may be empty or restored.
-
+          runbook: docs/guides/runbook.md#sluicemqsharddegraded
   - name: sluicemq-cluster
     rules:
       - alert: SluiceMQClusterNoQuorum
@@ -300,8 +315,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} cannot reach a majority and serves no clients"
-          runbook: >-
-            Run 'sluicemq cluster status', then start or reconnect the members that it names.
+          runbook: docs/guides/runbook.md#sluicemqclusternoquorum
       - alert: SluiceMQClusterNodeNotMember
         expr: sluicemq_cluster_state{state=~"unjoined|failed"} == 1
         for: 10m
@@ -309,8 +323,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} is {{ $labels.state }} and does not vote"
-          runbook: >-
-            Run 'sluicemq cluster status' on the node. A wiped member needs 'sluicemq cluster replace'.
+          runbook: docs/guides/runbook.md#sluicemqclusternodenotmember
       - alert: SluiceMQClusterMemberDown
         expr: sluicemq_cluster_member_up == 0
         for: 5m
@@ -318,8 +331,7 @@ groups:
           severity: warning
         annotations:
           summary: "Member {{ $labels.member }} is down or catching up"
-          runbook: >-
-            Restart or replace it. Run 'sluicemq cluster can-stop' before stopping another node.
+          runbook: docs/guides/runbook.md#sluicemqclustermemberdown
       - alert: SluiceMQClusterNoRedundancy
         expr: sluicemq_cluster_failures_tolerated == 0
         for: 15m
@@ -327,8 +339,7 @@ groups:
           severity: critical
         annotations:
           summary: "One more failure stops the cluster of {{ $labels.instance }}"
-          runbook: >-
-            Restore the missing members, or add nodes until there are three.
+          runbook: docs/guides/runbook.md#sluicemqclusternoredundancy
       - alert: SluiceMQClusterMemberLagging
         expr: sluicemq_cluster_member_lag_entries > 10000
         for: 10m
@@ -336,8 +347,7 @@ groups:
           severity: warning
         annotations:
           summary: "Member {{ $labels.member }} is {{ $value }} entries behind"
-          runbook: >-
-            Check the member's disk and network.
+          runbook: docs/guides/runbook.md#sluicemqclustermemberlagging
       - alert: SluiceMQClusterMemberDiskLow
         expr: sluicemq_cluster_member_usable_bytes < 2 * 1024 ^ 3
         for: 5m
@@ -345,9 +355,7 @@ groups:
           severity: warning
         annotations:
           summary: "Member {{ $labels.member }} has less than 2 GiB of usable disk space"
-          runbook: >-
-            Free disk space. A follower stops replicating below 128 MiB. Producers of persistent messages are blocked
-            if no majority has space.
+          runbook: docs/guides/runbook.md#sluicemqclustermemberdisklow
       - alert: SluiceMQClusterFrequentElections
         expr: increase(sluicemq_cluster_elections_total[15m]) > 5
         for: 1m
@@ -355,5 +363,4 @@ groups:
           severity: warning
         annotations:
           summary: "The leader of {{ $labels.instance }} keeps changing"
-          runbook: >-
-            Check for network loss, slow disks and long pauses, or raise cluster.election-timeout.
+          runbook: docs/guides/runbook.md#sluicemqclusterfrequentelections

@@ -1,10 +1,7 @@
 package io.sluicemq.server;
 
-import java.time.Instant;
-import java.util.function.BiConsumer;
-import io.sluicemq.transport.TlsFiles;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -32,13 +29,16 @@ import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.server.users.UsersFileContents;
 import io.sluicemq.transport.TlsFileException;
+import io.sluicemq.transport.TlsFiles;
 import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**

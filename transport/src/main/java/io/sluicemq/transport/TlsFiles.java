@@ -1,8 +1,5 @@
 package io.sluicemq.transport;
 
-import java.time.Instant;
-import java.util.Optional;
-import java.util.function.Function;
 import io.sluicemq.transport.TlsFileException.Part;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,10 +9,13 @@ import java.security.KeyStore;
 import java.security.KeyStoreException;
 import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 

@@ -64,7 +64,8 @@ public final class TlsServerContext {
     private final Version minVersion;
     private final byte[] fingerprint;
 
-    private TlsServerContext(SslContext context, X509Certificate leaf, Instant validUntil, Version minVersion, byte[] fingerprint) {
+    private TlsServerContext(SslContext context, X509Certificate leaf, Instant validUntil, Version minVersion,
+            byte[] fingerprint) {
         this.context = context;
         this.leaf = leaf;
         this.validUntil = validUntil;

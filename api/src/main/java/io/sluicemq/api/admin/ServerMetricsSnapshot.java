@@ -1,10 +1,10 @@
 package io.sluicemq.api.admin;
 
-import java.time.Instant;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.resource.ResourceUsage;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -1,15 +1,13 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
-import java.util.Objects;
-import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.QueueDescriptor;
-import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
@@ -30,6 +28,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;

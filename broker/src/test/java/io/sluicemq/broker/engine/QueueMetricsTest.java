@@ -1,24 +1,16 @@
 package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.settings.AddressRule;
-import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.broker.settings.SlowConsumerSettings;
-import io.sluicemq.broker.settings.SlowConsumerTopicRules;
-import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
-import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 
 /** The ages and stalls on which the alerts for queues depend. */
 class QueueMetricsTest {

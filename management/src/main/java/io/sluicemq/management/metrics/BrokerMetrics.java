@@ -1,6 +1,5 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import static io.sluicemq.management.metrics.MetricDefinition.counter;
 import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 import static io.sluicemq.management.metrics.MetricDefinition.histogram;
@@ -8,6 +7,7 @@ import static io.sluicemq.management.metrics.MetricDefinition.histogram;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;

@@ -1,17 +1,16 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
-import java.util.function.ToDoubleFunction;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
-import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToDoubleFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Collects metrics and caches them for one second, so concurrent scrapes query the loops once. Thread-safe. */

@@ -1,11 +1,10 @@
 package io.sluicemq.management.metrics;
 
-import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
-import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.shard.ShardAdmin;

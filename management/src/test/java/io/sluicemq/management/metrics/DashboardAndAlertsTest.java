@@ -9,10 +9,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -22,6 +24,8 @@ class DashboardAndAlertsTest {
 
     private static final Path DASHBOARD = MetricsReference.file("dist/extras/grafana/sluicemq.json");
     private static final Path ALERTS = MetricsReference.file("dist/extras/prometheus/alerts.yaml");
+    private static final Path RULE_TESTS = MetricsReference.file("test/operations/alerts-test.yaml");
+    private static final String RUNBOOK = "docs/guides/runbook.md";
     private static final Pattern NAME = Pattern.compile("\\b(?:sluicemq|jvm|process|system)_[a-z_]+");
 
     private static void assertAllExist(String text) {
@@ -59,18 +63,32 @@ class DashboardAndAlertsTest {
 
     @Test
     void shouldUseOnlyExistingMetricsInAlerts() throws Exception {
-        assertAllExist(Files.readString(ALERTS));
+        assertAllExist(Files.readString(ALERTS) + Files.readString(MetricsReference.file(RUNBOOK)));
     }
 
     @Test
-    void shouldHaveSummaryAndRunbookForEveryAlert() throws Exception {
+    void shouldHaveSummaryRunbookEntryAndRuleTestForEveryAlert() throws Exception {
         String text = Files.readString(ALERTS);
+        List<String> alerts = find(ALERTS, "- alert: (\\w+)");
 
-        int alerts = count(text, "- alert: SluiceMQ");
-        assertThat(alerts).isGreaterThan(15);
-        for (String each : List.of("  expr: ", "  for: ", "  severity: ", "  summary: \"", "  runbook: >-\n")) {
-            assertThat(count(text, each)).as(each).isEqualTo(alerts);
+        assertThat(alerts).hasSizeGreaterThan(15).doesNotHaveDuplicates();
+        for (String each : List.of("  expr: ", "  for: ", "  severity: ", "  summary: \"")) {
+            assertThat(count(text, each)).as(each).isEqualTo(alerts.size());
         }
+        assertThat(find(ALERTS, "runbook: " + RUNBOOK + "#(\\w+)"))
+                .isEqualTo(alerts.stream().map(each -> each.toLowerCase(Locale.ROOT)).toList());
+        assertThat(find(MetricsReference.file(RUNBOOK), "### (\\w+)")).isEqualTo(alerts);
+        assertThat(find(RULE_TESTS, "alertname=\"(\\w+)")).hasSameElementsAs(alerts);
+    }
+
+    @Test
+    void shouldUseOneLabelForTheVirtualHost() {
+        assertThat(BrokerMetrics.ALL).flatMap(MetricDefinition::labels).filteredOn(label -> label.contains("host"))
+                .containsOnly("virtual_host");
+    }
+
+    private static List<String> find(Path file, String regex) throws Exception {
+        return Pattern.compile(regex).matcher(Files.readString(file)).results().map(match -> match.group(1)).toList();
     }
 
     private static int count(String text, String part) {
@@ -78,12 +96,13 @@ class DashboardAndAlertsTest {
     }
 
     @Test
-    void shouldPassPromtoolCheck() throws Exception {
+    @Tag("full")
+    void shouldPassTheRuleTests() throws Exception {
         assumeTrue(Pattern.compile(File.pathSeparator).splitAsStream(System.getenv("PATH"))
                 .anyMatch(directory -> Files.isExecutable(Path.of(directory, "promtool"))),
                 "Missing prerequisite: promtool (Debian package prometheus)");
 
-        Process check = new ProcessBuilder("promtool", "check", "rules", ALERTS.toString())
+        Process check = new ProcessBuilder("promtool", "test", "rules", RULE_TESTS.toString())
                 .redirectErrorStream(true)
                 .start();
         String output = new String(check.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
