@@ -57,6 +57,13 @@ public sealed interface BrokerError {
     /** The operation is forbidden for all users, such as deleting a predeclared exchange. */
     record NotAllowed(Kind kind, String name, String virtualHost, String reason) implements BrokerError {}
 
+    /** The queue is a stream. {@code operation} names the feature that streams lack, such as {@code purging}. */
+    record UnsupportedByStream(String queue, String virtualHost, String operation) implements BrokerError {
+        public String reason() {
+            return "stream '" + queue + "' in vhost '" + virtualHost + "' does not support " + operation;
+        }
+    }
+
     /** The user lacks the required permission. */
     record AccessRefused(String user, Kind kind, String name, String virtualHost, String reason)
             implements BrokerError {}

@@ -158,6 +158,10 @@ public enum LogEvent {
             "A connection was closed because it did not read its large deliveries while other clients"
                     + " waited for their memory.",
             "Lower the consumer's prefetch, or raise `limits.message-memory`."),
+    STREAM_CONSUMER_OVERTAKEN(4020, Level.WARN,
+            "The retention of a stream removed messages that a consumer had not read. The consumer continues at the oldest"
+                    + " message. At most one line per 10 s per stream.",
+            "Make the consumer faster, or raise the stream's `max-age` or `max-length-bytes`."),
     MESSAGE_UNDELIVERABLE(4101, Level.WARN,
             "A message, usually a direct reply, was not sent because its properties exceed the consumer's frame size.",
             "Raise the client's `frame_max`."),

@@ -89,7 +89,7 @@ final class BridgeReports {
     }
 
     private static boolean isLinkable(QueueDescriptor queue) {
-        return queue.owner().isEmpty()
+        return queue.owner().isEmpty() && !queue.spec().isStream()
                 && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
                 && queue.spec().routingType() == RoutingType.ANYCAST;
     }

@@ -33,6 +33,18 @@ public record ConsumerSpec(
     /** An argument: while the queue has consumers with it, only one of them receives messages. */
     public static final String SINGLE_ACTIVE = "x-exclusive-dispatch";
 
+    /**
+     * The argument that selects a stream consumer's first message: {@code first}, {@code last}, {@code next}, an
+     * offset, a time, or an age such as {@code 2h}. Deliveries carry their offsets under the same name.
+     */
+    public static final String STREAM_OFFSET = "x-stream-offset";
+
+    /** The argument with the filter value, or the list of filter values, that a stream consumer receives. */
+    public static final String STREAM_FILTER = "x-stream-filter";
+
+    /** The Boolean argument that adds the messages without a filter value to a {@link #STREAM_FILTER}. */
+    public static final String STREAM_MATCH_UNFILTERED = "x-stream-match-unfiltered";
+
     /** The credit that a delivery requires in addition to prefetch capacity. */
     public enum CreditMode {
         NONE,

@@ -1,5 +1,6 @@
 package io.sluicemq.api.consumer;
 
+import io.sluicemq.api.BrokerError;
 import org.jspecify.annotations.Nullable;
 
 /** Receives a consumer's deliveries on the client's event loop, after {@code ConsumerOperations.subscribe} has completed. */
@@ -14,6 +15,17 @@ public interface ConsumerTarget {
     /** Returns the limit on what this consumer can receive, or null. Called once, when it subscribes. */
     default @Nullable DeliveryConstraint constraint() {
         return null;
+    }
+
+    /**
+     * Returns the error if this consumer cannot read a stream, or null. By default only a browser can, because a
+     * consumer that neither sees nor chooses offsets would miss messages after a rollback or a reconnection.
+     */
+    default @Nullable BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
+        return spec.browseOnly()
+                ? null
+                : new BrokerError.UnsupportedByStream(spec.queue(), virtualHost,
+                        "consumers of this protocol; use AMQP 0-9-1, AMQP 1.0 or STOMP");
     }
 
     /** The broker cancelled the consumer, for example because its queue was deleted. No further calls follow. */

@@ -13,6 +13,9 @@ public interface Delivery {
     /** The {@link #expiresAtMillis} of a message that does not expire. */
     long NEVER = Long.MAX_VALUE;
 
+    /** The {@link #streamOffset} of a message that does not come from a stream. */
+    long NO_OFFSET = -1;
+
     enum Outcome {
         /** Acknowledged: the message is removed from the queue. */
         ACCEPTED,
@@ -104,6 +107,11 @@ public interface Delivery {
      */
     default String arrivalAddress() {
         return message().address();
+    }
+
+    /** Returns the message's offset in its stream, or {@link #NO_OFFSET}. */
+    default long streamOffset() {
+        return NO_OFFSET;
     }
 
     boolean redelivered();

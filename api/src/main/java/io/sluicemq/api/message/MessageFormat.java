@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
 /** Decodes one protocol's {@linkplain Message#header header bytes}. Stateless; called on any event loop. */
 public interface MessageFormat {
 
+    /** The header or annotation by which the consumers of a stream select messages. */
+    String STREAM_FILTER_VALUE = "x-stream-filter-value";
+
     /** The format's name, such as {@code amqp-0-9-1}. */
     String name();
 
@@ -64,6 +67,11 @@ public interface MessageFormat {
     /** Returns a function that resolves many identifiers like {@link #selectorValue}, and shares the decoding. */
     default Function<String, @Nullable Object> selectorValues(Message message) {
         return identifier -> selectorValue(message, identifier);
+    }
+
+    /** Returns the {@link #STREAM_FILTER_VALUE}, or null if the message has none that is text. */
+    default @Nullable String streamFilterValue(Message message) {
+        return selectorValue(message, STREAM_FILTER_VALUE) instanceof String value ? value : null;
     }
 
     /** Returns the message group set by the sender, or null. */

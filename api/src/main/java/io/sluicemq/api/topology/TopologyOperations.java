@@ -149,7 +149,7 @@ public interface TopologyOperations {
 
         public static final String GENERATED_NAME_PREFIX = "amq.gen-";
 
-        /** Argument that holds the queue type, {@code classic} or {@code quorum}. */
+        /** Argument that holds the queue type, {@code classic}, {@code quorum} or {@code stream}. */
         public static final String TYPE = "x-queue-type";
 
         /** Boolean argument that makes a queue an anycast queue of its {@link #address}. */
@@ -164,6 +164,11 @@ public interface TopologyOperations {
         /** Returns the queue type. */
         public String type() {
             return Objects.toString(arguments.get(TYPE), "classic");
+        }
+
+        /** Returns whether the queue keeps its messages after their delivery, and each consumer has its own offset. */
+        public boolean isStream() {
+            return type().equals("stream");
         }
 
         /** Returns the address that the queue belongs to: its {@link #SUBSCRIPTION_TOPIC}, or else its own name. */

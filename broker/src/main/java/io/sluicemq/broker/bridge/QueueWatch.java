@@ -81,7 +81,8 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
         Queue queue = proxy.queue();
         boolean watched = selection != null
                 ? selection.contains(queue.name()) && proxy.isShared()
-                : isLinkable(proxy) && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
+                : isLinkable(proxy) && !queue.options().stream()
+                        && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
         if (watched) {
             loop.execute(() -> add(proxy));
         }

@@ -112,6 +112,8 @@ public final class SessionBridgeOperations implements BridgeOperations {
             callback.onFailure(session.host().noQueue(spec.queue()));
         } else if (queue.queue().isLockedFor(session) || isPrivate(queue, spec)) {
             callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
+        } else if (queue.refuseIfStream("links that take its messages") instanceof BrokerError unsupported) {
+            callback.onFailure(unsupported);
         } else if (checkName(spec.link() + spec.peerNode(), callback)) {
             BridgeConsumerProxy proxy = new BridgeConsumerProxy(this, queue, spec, target);
             resources.add(proxy);

@@ -344,6 +344,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 return denied != null ? denied : host.noQueue(queue);
             }
             route = found.anycast() == null ? found : found.forMessage(message, "");
+            if (route.persistsAll()) {
+                message.makeDurable();
+            }
             return null;
         }
 

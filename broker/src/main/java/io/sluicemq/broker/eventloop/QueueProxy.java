@@ -138,6 +138,13 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         };
     }
 
+    /** Returns the error if the queue is a stream, which lacks this operation, and otherwise null. */
+    public @Nullable BrokerError refuseIfStream(String operation) {
+        return queue.options().stream()
+                ? new BrokerError.UnsupportedByStream(queue.name(), queue.account().virtualHost(), operation)
+                : null;
+    }
+
     /** Creates a client's consumer of this queue, without subscribing it. */
     public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop,
             ConnectionIdentity client) {

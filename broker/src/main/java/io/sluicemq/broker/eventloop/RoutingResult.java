@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param journaledIds the ids of the journaled targets
  * @param isSelective whether the caller must apply {@link #forMessage}
  * @param isDelayed see {@link TargetQueueSet#isDelayed}
- * @param persistsAll whether a target is a quorum queue, which also stores transient messages
+ * @param persistsAll whether a target is a quorum queue or a stream, which also stores transient messages
  * @param filters see {@link TargetQueueSet#filters}
  * @param anycast null unless {@link #forMessage} must choose among some of the targets
  * @param arrivals null if the message arrives in all targets by the address that its producer named
@@ -70,11 +70,11 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast,
             @Nullable ArrivalAddresses arrivals) {
         int journaled = 0;
-        boolean quorum = false;
+        boolean persistsAll = false;
         boolean selective = !filters.isEmpty() || anycast != null || arrivals != null;
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
-            quorum |= target.queue().options().quorum();
+            persistsAll |= target.queue().options().quorum() || target.queue().options().stream();
             journaled += target.queue().isJournaled() ? 1 : 0;
         }
         long[] ids = new long[journaled];
@@ -84,7 +84,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                 ids[next++] = target.queue().id();
             }
         }
-        return new RoutingResult(targets, ids, selective, delayed, quorum, filters, anycast, arrivals);
+        return new RoutingResult(targets, ids, selective, delayed, persistsAll, filters, anycast, arrivals);
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */

@@ -696,6 +696,11 @@ public final class BrokerJournal implements JournalListener {
         append(new EncodedRecord(JournalRecordType.SESSION, record.encode()));
     }
 
+    /** Appends the offsets of a stream's messages, buffering them if there is no capacity. */
+    public void appendStreamOffsets(ByteBuffer record) {
+        append(new EncodedRecord(JournalRecordType.STREAM_OFFSETS, record));
+    }
+
     public boolean hasBufferedRecords() {
         return !pending.isEmpty();
     }

@@ -26,6 +26,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.COMMIT -> "commit, " + commit(payload);
                 case JournalRecordType.QUEUE_UPDATE -> "queue update, " + updates(payload);
                 case JournalRecordType.INDEX_BLOCK -> "index block of queue " + NumberCodec.readLong(payload);
+                case JournalRecordType.STREAM_OFFSETS -> "offsets of stream " + NumberCodec.readLong(payload);
                 case JournalRecordType.CHUNK -> "chunk of a message body";
                 case JournalRecordType.DUPLICATE_IDS -> "duplicate ID";
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));

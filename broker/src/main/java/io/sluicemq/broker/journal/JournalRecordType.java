@@ -31,5 +31,8 @@ public final class JournalRecordType {
     /** A block of a queue's index, which recovery reads only if a checkpoint refers to it. */
     public static final int INDEX_BLOCK = 15;
 
+    /** The offsets that a stream has given to its new messages, encoded like the leaf of an index. */
+    public static final int STREAM_OFFSETS = 16;
+
     private JournalRecordType() {}
 }

@@ -100,7 +100,9 @@ public final class HostSnapshot {
     }
 
     private void add(ByteBuffer chunk) {
-        checksum.update(chunk.duplicate());
+        if (!QueueSnapshot.isClock(chunk)) {
+            checksum.update(chunk.duplicate());
+        }
         if (keepsContents) {
             chunks.add(CheckpointChunks.chunk(chunk.remaining()).put(chunk.duplicate()).flip());
         }

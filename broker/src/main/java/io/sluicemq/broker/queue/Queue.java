@@ -32,6 +32,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
+import io.sluicemq.broker.queue.stream.StreamMessages;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -78,6 +79,11 @@ public final class Queue {
 
     public QueueGauges gauges() {
         return gauges;
+    }
+
+    /** Returns null unless the queue is a stream. */
+    public @Nullable StreamMessages stream() {
+        return parts.stream;
     }
 
     public QueuePersistence persistence() {
@@ -136,6 +142,7 @@ public final class Queue {
             }
             parts.overflow.dropOverflow();
             parts.overflow.onLengthChanged();
+            parts.expiry.trackPaged();
         }
     }
 
@@ -226,7 +233,7 @@ public final class Queue {
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
     public void slowConsumerSettings(@Nullable SlowConsumerSettings settings, SubscriptionKind kind) {
         parts.loop().assertCurrent();
-        if (!parts.isRemoved()) {
+        if (!parts.isRemoved() && parts.stream == null) { // a consumer that lags costs a stream nothing
             parts.slowConsumers.settings(settings, kind);
             parts.overflow.dropOldestFor(0, 0);
         }
@@ -276,6 +283,9 @@ public final class Queue {
             parts.lastValues.scanRecovered();
         } else {
             parts.pager.startStoringIndex();
+        }
+        if (parts.stream != null) {
+            parts.stream.start();
         }
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
@@ -388,7 +398,8 @@ public final class Queue {
     }
 
     public boolean needsPageOut() {
-        return !parts.isRemoved() && (parts.pager.needsPageOut() || parts.scheduled.needsPageOut());
+        return !parts.isRemoved() && (parts.pager.needsPageOut() || parts.scheduled.needsPageOut()
+                || (parts.stream != null && parts.stream.exceedsCacheLimit()));
     }
 
     /** Pages out excess messages within the budget; returns whether it finished. */
@@ -396,6 +407,9 @@ public final class Queue {
         parts.loop().assertCurrent();
         if (parts.isRemoved()) {
             return true;
+        }
+        if (parts.stream != null) {
+            parts.stream.trimCache();
         }
         boolean all = parts.pager.pageOut(budget) && parts.scheduled.pageOut(budget);
         parts.expiry.trackPaged();
@@ -442,6 +456,11 @@ public final class Queue {
             }
         }
         parts.enqueueHandler.enqueuePromised(messages, reserved);
+    }
+
+    /** Drops the oldest messages of a stream until their headers and bodies have at most this size. May take a while. */
+    public void shrinkStream(long maxBytes) {
+        parts.overflow.shrinkStream(maxBytes);
     }
 
     /** Drops the ready and scheduled messages and returns their number. */

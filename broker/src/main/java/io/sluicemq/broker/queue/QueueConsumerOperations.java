@@ -67,6 +67,7 @@ public final class QueueConsumerOperations {
             consumer.prefetchWindow =
                     new PrefetchWindow(windowBytes, consumer, queue.loop(), () -> queue.dispatcher.reoffer(consumer));
         }
+        queue.dispatcher.onConsumerAdded(consumer);
         queue.consumers.add(consumer);
         queue.enqueueHandler.awaitsFirstConsumer = false;
         setOfflineTopics(_ -> true); // the subscriptions may change from now on

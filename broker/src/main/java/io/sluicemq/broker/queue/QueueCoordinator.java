@@ -40,6 +40,7 @@ import io.sluicemq.broker.queue.paging.UnackedMessageReader;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import io.sluicemq.broker.queue.stream.StreamMessages;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -57,7 +58,11 @@ final class QueueCoordinator extends QueueState {
     final Queue facade;
 
     final QueuePager pager = new QueuePager(this);
-    final Dispatcher dispatcher = new Dispatcher(this, pager);
+
+    /** Null unless the queue is a stream. */
+    final @Nullable StreamMessages stream = options().stream() ? new StreamMessages(this, pager) : null;
+
+    final Dispatcher dispatcher = new Dispatcher(this, pager, stream);
     final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover(), dispatcher::isSuspended);
     final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
     final RedeliveryScheduler redeliveries = acks.redeliveries();
@@ -100,7 +105,7 @@ final class QueueCoordinator extends QueueState {
         this.host = host;
         this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
         this.lastValues = options().lastValueKey() == null ? null : new LastValueIndex(this, pager, dispatcher);
-        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
+        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues, stream);
         this.scheduled = enqueueHandler.scheduled;
         this.overflow = enqueueHandler.overflow;
         account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
@@ -124,7 +129,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
-        if (!services.events().isObserved(account().virtualHost()) || role() == QueueRole.DEFERRAL) {
+        if (!services.events().isObserved(account().virtualHost()) || role() == QueueRole.DEFERRAL || stream != null) {
             return;
         }
         Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());
@@ -255,7 +260,11 @@ final class QueueCoordinator extends QueueState {
     public void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion,
             boolean committed) {
         assert loop().isCurrent();
-        if (entry.isUnsettledCopy()) {
+        if (stream != null) {
+            consumerTimeouts.onSettled(entry);
+            dispatcher.settleInStream(entry, outcome, completion);
+            return;
+        } else if (entry.isUnsettledCopy()) {
             dispatcher.settleCopy(entry, outcome, completion);
             return;
         }

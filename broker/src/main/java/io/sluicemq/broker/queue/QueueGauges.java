@@ -98,7 +98,7 @@ public final class QueueGauges {
     /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
     public long memoryBytes() {
         return residentBytes() + queue.unacked.residentBytes() + queue.scheduled.memoryBytes()
-                + queue.pager.indexBytes()
+                + queue.pager.indexBytes() + (queue.stream == null ? 0 : queue.stream.cacheBytes())
                 + (queue.lastValues == null ? 0 : queue.lastValues.sizeBytes());
     }
 
@@ -106,7 +106,7 @@ public final class QueueGauges {
     public long presettledBytes() {
         long bytes = 0;
         for (QueueConsumer consumer : queue.consumers.all()) {
-            bytes += consumer.isPresettled()
+            bytes += !consumer.leavesMessagesCharged()
                     ? Math.max(0, consumer.unwrittenBytes() - consumer.unsent.chunkedBytes())
                     : 0;
         }

@@ -72,6 +72,9 @@ public final class QueuePersistence {
         for (ScheduledMessage entry : messages.scheduled()) {
             queue.account().addUnreserved(entry.sizeBytes(), 1);
         }
+        if (queue.stream != null) {
+            queue.stream.restore(messages);
+        }
         List<ScheduledMessage> scheduled = new ArrayList<>();
         for (ScheduledMessage entry : messages.scheduled()) {
             // A link finds its in-doubt messages among the ready ones.
@@ -143,11 +146,13 @@ public final class QueuePersistence {
     /** Returns the state to checkpoint; null if the queue has nothing to recover. */
     public @Nullable QueueSnapshot snapshot() {
         queue.loop().assertCurrent();
-        return queue.durable && (!queue.isRemoved() || hasJournaledDeadLetters())
-                ? QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
-                        .withScheduledBlocks(queue.scheduled.index(), queue.scheduled.nextArrivalOrder())
-                        .withClock(queue.clock(), queue.pending.hasExpiring())
-                : null;
+        if (!queue.durable || (queue.isRemoved() && !hasJournaledDeadLetters())) {
+            return null;
+        }
+        QueueSnapshot snapshot = QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
+                .withScheduledBlocks(queue.scheduled.index(), queue.scheduled.nextArrivalOrder())
+                .withClock(queue.clock(), queue.pending.hasExpiring());
+        return queue.stream == null ? snapshot : snapshot.withOffsets(queue.stream.nextOffset());
     }
 
     /** Returns the parts of the index that {@link #findPositions} omits, and whose {@link #move} the caller must complete. */

@@ -148,6 +148,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.INDEX_BLOCK ->
                     highestQueueId = Math.max(highestQueueId, BlockContents.queueId(payload));
                 case JournalRecordType.PAGED -> paged(payload);
+                case JournalRecordType.STREAM_OFFSETS -> {
+                    if (queues.get(payload.getLong()) instanceof RecoveredQueue queue) {
+                        queue.messages().onOffsets(BlockContents.decode(payload, 0).entries());
+                    }
+                }
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
                 case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));

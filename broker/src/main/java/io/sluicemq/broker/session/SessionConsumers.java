@@ -21,6 +21,8 @@ import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.options.StreamSubscription;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
 import java.util.List;
@@ -80,7 +82,26 @@ public final class SessionConsumers implements ConsumerOperations {
         boolean exclusive =
                 consumerSpec.exclusive() || consumerSpec.arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE);
         if (proxy == null || exclusive && rejectIf(host.partition().checkExclusiveUse(proxy), callback)
-                || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
+                || rejectIf(proxy.spec().isStream()
+                        ? target.checkStream(consumerSpec, host.name())
+                        : ArgumentValidator.refuseStreamArguments(consumerSpec.queue(), host.name(),
+                                consumerSpec.arguments()),
+                        callback)) {
+            return;
+        }
+        try {
+            StreamSubscription stream = proxy.spec().isStream()
+                    ? StreamSubscription.parse(consumerSpec, host.name(), context.loop.currentTimeMillis())
+                    : null;
+            subscribe(proxy, consumerSpec, stream, target, callback);
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            callback.onFailure(e.error());
+        }
+    }
+
+    private void subscribe(QueueProxy proxy, ConsumerSpec consumerSpec, @Nullable StreamSubscription stream,
+            ConsumerTarget target, Callback<ConsumerHandle> callback) {
+        if (rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
             return;
         }
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);
@@ -89,6 +110,7 @@ public final class SessionConsumers implements ConsumerOperations {
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
             consumer.acknowledgeCopies(budget.share());
         }
+        consumer.stream = stream;
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);
         consumers.add(handle);
@@ -139,7 +161,7 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         QueueProxy proxy = session.topology().accessibleQueue(name, callback);
-        if (proxy == null) {
+        if (proxy == null || rejectIf(proxy.refuseIfStream("getting single messages (basic.get)"), callback)) {
             return;
         }
         if (keepsMessages(proxy)) {
@@ -201,6 +223,10 @@ public final class SessionConsumers implements ConsumerOperations {
     /** Returns a queue whose messages an admin operation may read or take, or fails the callback and returns null. */
     public @Nullable QueueProxy queueToScan(String name, boolean takes, Callback<?> callback) {
         if (rejectIf(takes ? authorizer.control(name) : authorizer.read(name), callback)) {
+            return null;
+        }
+        if (takes && host.table().queue(name) instanceof QueueProxy found
+                && rejectIf(found.refuseIfStream("moving or deleting messages"), callback)) {
             return null;
         }
         // A subscription is exclusive only so that it ends with its connection.

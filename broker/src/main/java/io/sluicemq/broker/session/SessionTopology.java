@@ -499,6 +499,8 @@ public final class SessionTopology implements TopologyOperations {
                 } else if (host.partition().isPartitioned(proxy) && !session.isAdmin()) {
                     response.failed(queue.loop(),
                             host.partition().refuseClient(BrokerError.Kind.QUEUE, name, "purges"));
+                } else if (proxy.refuseIfStream("purging") instanceof BrokerError unsupported) {
+                    response.failed(queue.loop(), unsupported);
                 } else {
                     long messages = queue.purge();
                     proxy.whenDiscarded(() -> response.done(queue.loop(), messages));

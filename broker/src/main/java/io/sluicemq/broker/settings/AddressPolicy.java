@@ -17,15 +17,19 @@ public record AddressPolicy(PolicyDefinition source, Predicate<String> pattern, 
 
     /** RabbitMQ skips a whole policy for a queue whose type lacks one of its keys. */
     private static final Map<String, Set<String>> EXCLUDING_KEYS = Map.of(
-            "classic_queues", Set.of("delivery-limit", "dead-letter-strategy", "target-group-size"),
-            "quorum_queues", Set.of("queue-mode", "queue-version", "ha-mode"),
+            "classic_queues", Set.of("delivery-limit", "dead-letter-strategy", "target-group-size", "max-age"),
+            "quorum_queues", Set.of("queue-mode", "queue-version", "ha-mode", "max-age"),
+            "streams", Set.of("max-length", "message-ttl", "expires", "overflow", "dead-letter-exchange",
+                    "dead-letter-routing-key", "dead-letter-strategy", "delivery-limit", "queue-mode", "queue-version",
+                    "ha-mode"),
             "exchanges", Set.of());
 
-    /** @param kind {@code exchanges}, {@code classic_queues} or {@code quorum_queues} */
+    /** @param kind {@code exchanges}, {@code streams}, {@code classic_queues} or {@code quorum_queues} */
     boolean matches(String kind, String name) {
         String target = source.applyTo();
-        boolean targeted = target.equals(kind) || (target.equals("all") || kind.endsWith(target))
-                && Collections.disjoint(EXCLUDING_KEYS.get(kind), source.definition().keySet());
+        boolean targeted =
+                target.equals(kind) || (target.equals("all") || target.equals("queues") && !kind.equals("exchanges"))
+                        && Collections.disjoint(EXCLUDING_KEYS.get(kind), source.definition().keySet());
         return targeted && pattern.test(name);
     }
 

@@ -20,11 +20,13 @@ import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.options.StreamArguments;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +56,8 @@ public final class QueueSettings {
     private static final String DELIVERY_LIMIT = "x-delivery-limit";
     private static final String MAX_LENGTH = "x-max-length";
     private static final String TIMEOUT = "x-consumer-timeout";
+    private static final Set<String> STREAM_POLICY_ARGUMENTS =
+            Set.of(StreamArguments.MAX_AGE, StreamArguments.MAX_BYTES, TIMEOUT);
 
     private static final int JMS_DEFAULT_PRIORITY = 4;
 
@@ -76,12 +80,16 @@ public final class QueueSettings {
         this.arguments = new HashMap<>(queue.arguments());
         this.rule = settings.ruleOf(queue);
         DeadLetterSettings deadLetters = rule.deadLetterSettings();
-        settings.policiesOf(virtualHost).of(queue).reversed().forEach(this::addPolicy);
-        addDeadLetterTargets(deadLetters);
-        boolean hasDefaults = isCreatedByUse(queue) && !settings.receivesDeadLetters(queue.name());
+        settings.policiesOf(virtualHost).of(queue).reversed().forEach(each -> addPolicy(each, declared.stream()));
+        if (!declared.stream()) {
+            addDeadLetterTargets(deadLetters);
+        }
+        boolean hasDefaults =
+                !declared.stream() && isCreatedByUse(queue) && !settings.receivesDeadLetters(queue.name());
         this.defaultQueue = hasDefaults && !rule.has(DEAD_LETTER_ADDRESS)
                 && arguments.get(DEAD_LETTER_EXCHANGE) == null;
-        if (declared.deliveryLimit() == QueueOptions.NONE && arguments.get(DELIVERY_LIMIT) == null) {
+        if (!declared.stream() && declared.deliveryLimit() == QueueOptions.NONE
+                && arguments.get(DELIVERY_LIMIT) == null) {
             addDeliveryLimit(deadLetters, declared.quorum());
             if (hasDefaults && !rule.has(MAX_DELIVERY_ATTEMPTS)
                     && (defaultQueue || arguments.get(DEAD_LETTER_EXCHANGE) != null)) {
@@ -121,7 +129,7 @@ public final class QueueSettings {
             int offset = JMS_DEFAULT_PRIORITY - declared.maxPriority() / 2;
             result = offset > 0 ? result.with(QueueOptions.PRIORITY_OFFSET, offset) : result;
         }
-        if (ownership.is(Ownership.Kind.INTERNAL) || ownership.is(Ownership.Kind.TEMPORARY)
+        if (declared.stream() || ownership.is(Ownership.Kind.INTERNAL) || ownership.is(Ownership.Kind.TEMPORARY)
                 || settings.receivesDeadLetters(queue.name())) {
             return result;
         }
@@ -134,14 +142,21 @@ public final class QueueSettings {
                 : result;
     }
 
-    private void addPolicy(AddressPolicy policy) {
+    private void addPolicy(AddressPolicy policy, boolean stream) {
         Origin origin = policy.source().operator() ? Origin.OPERATOR_POLICY : Origin.POLICY;
         policy.arguments().forEach((name, value) -> {
             Object before = arguments.get(name);
-            if (before == null || !VirtualHostPolicies.stricter(before, value).equals(before)) {
+            boolean applies = stream ? STREAM_POLICY_ARGUMENTS.contains(name) : !StreamArguments.requiresStream(name);
+            if (applies && (before == null || isStricter(name, value, before))) {
                 set(name, value, new Source(origin, policy.source().name()));
             }
         });
+    }
+
+    private static boolean isStricter(String argument, Object value, Object before) {
+        return argument.equals(StreamArguments.MAX_AGE)
+                ? StreamArguments.ageMillis(value.toString()) < StreamArguments.ageMillis(before.toString())
+                : !VirtualHostPolicies.stricter(before, value).equals(before);
     }
 
     /** A dead-letter exchange overrides both addresses. Dead letters wait for an address that is missing or full. */

@@ -27,7 +27,7 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
     public List<AddressPolicy> of(QueueSpec queue) {
         return policies.isEmpty() || !queue.role().has(QueueRole.Rule.POLICIES)
                 ? List.of()
-                : matching(queue.type() + "_queues", queue.name());
+                : matching(queue.isStream() ? "streams" : queue.type() + "_queues", queue.name());
     }
 
     /** Returns an exchange's policy, if it has one. */

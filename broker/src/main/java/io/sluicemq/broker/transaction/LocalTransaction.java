@@ -171,6 +171,9 @@ public final class LocalTransaction implements Transaction {
     /** Adds a message to one queue without routing it. The caller must have authorized that. */
     public void enqueue(Message message, QueueProxy queue) {
         RoutingResult route = RoutingResult.of(queue);
+        if (route.persistsAll()) {
+            message.makeDurable();
+        }
         var _ = session.blockCommit(route, message.durable()); // notifies the session of an alarm, as routing does
         MulticastAccounts reached = MulticastAccounts.of(session.host(), message);
         uncommitted.add(new PendingPublish(

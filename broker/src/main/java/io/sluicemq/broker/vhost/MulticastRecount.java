@@ -35,9 +35,10 @@ final class MulticastRecount {
         this.home = home;
     }
 
-    /** Returns whether a queue can hold messages of a topic or exchange. */
+    /** Returns whether a queue can hold messages that count against a topic or exchange. */
     static boolean isRelevant(RoutingTable<QueueProxy> table, QueueSpec queue) {
-        return table.hasBindingsToQueue(queue.name()) || table.hasAnycastMembers(queue.address());
+        return !queue.isStream()
+                && (table.hasBindingsToQueue(queue.name()) || table.hasAnycastMembers(queue.address()));
     }
 
     /**

@@ -182,7 +182,7 @@ public final class PartitionRules {
                     ? refuse(Kind.QUEUE, queue.name(), host.name(), "sending topics over a link",
                             "bind a queue to the topic and link that queue")
                     : null;
-        } else if (!restricts(declarer)) {
+        } else if (!restricts(declarer) || options.stream()) {
             return checkShared(queue.name(), options, host.name());
         } else if (ownership.connection() != null || bound != null && isTemporaryTopic(bound.exchange())
                 && !QueueProxy.isShared(queue, options, ownership)) {
@@ -202,6 +202,8 @@ public final class PartitionRules {
         String feature;
         if (!options.durable() || options.autoDelete() || options.expiresMillis() != QueueOptions.NONE) {
             feature = "non-durable, auto-delete or expiring queues";
+        } else if (options.stream()) {
+            feature = "streams";
         } else if (options.singleActiveConsumer()) {
             feature = "single active consumers";
         } else if (options.lastValueKey() != null || options.nonDestructive()) {

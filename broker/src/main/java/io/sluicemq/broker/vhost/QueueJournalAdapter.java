@@ -20,7 +20,9 @@ import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.store.ChunkSequence;
@@ -140,6 +142,26 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public void recordXa(XaRecord record) {
         context.journal().append(record);
+    }
+
+    @Override
+    public void recordOffsets(List<IndexEntry> entries) {
+        ByteBuffer record = new BlockContents(List.of(), entries).toRecord(queue.id(), 0);
+        // The record may have to wait, and its buffer has the size of the worst case.
+        context.journal().appendStreamOffsets(ByteBuffer.allocate(record.remaining()).put(record).flip());
+    }
+
+    @Override
+    public long writeDurable(Message message) {
+        Message copy = message.withBodyOf(message).forQueue(queue.id()); // other loops may read the original
+        copy.makeDurable();
+        long position = queue.disk().isLimited() || !context.journal().fits(copy, 1)
+                ? BrokerJournal.NONE
+                : context.journal().append(copy, new long[] {queue.id()});
+        if (position >= 0) {
+            onStored(true, message.sizeBytes(), lastRecordBytes());
+        }
+        return position;
     }
 
     @Override

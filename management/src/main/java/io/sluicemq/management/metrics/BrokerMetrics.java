@@ -338,7 +338,7 @@ final class BrokerMetrics {
                 gauge("sluicemq_queue_memory_bytes", "Size of the queue's ready messages in memory.",
                         perQueue(QueueView::residentBytes)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_oldest_message_age_seconds",
-                        "Age of the oldest ready message; absent if there is none, and for a non-destructive queue."
+                        "Age of the oldest ready message; absent if there is none, and for a stream or a non-destructive queue."
                                 + " For `(others)`, the maximum.",
                         queueSeconds(QueueMetrics::oldestMillis, MILLIS)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_consumer_stalled_seconds",

@@ -15,7 +15,7 @@ class DeclarationReaderTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             queues: [{name: q, arguments: {x-message-ttl: soon}}]       | invalid arg 'x-message-ttl' for queue 'q'
-            queues: [{name: q, arguments: {x-queue-type: stream}}]      | streams are not supported
+            queues: [{name: q, arguments: {x-queue-type: stream, x-max-age: 7d}}] | followed by Y, M, D
             queues: [{name: q, arguments: {x-max-age: 1D}}]             | this argument is not supported
             queues: [{name: q, arguments: &a {x: *a}}]                  | at most 10000 values in 16 levels
             queues: [{name: q, arguments: {x: .inf}}]                   | expected a number
@@ -33,7 +33,8 @@ class DeclarationReaderTest {
             addresses: [{name: a, subscriptions: [{name: s, shared: false}]}] | needs a 'client-id'
             policies: [{name: p, pattern: '(?!a)', definition: {expires: 1}}] | not a valid RE2 regular expression
             policies: [{name: p, pattern: a, definition: {expires: 0}}] | invalid expires: expected 1 to
-            policies: [{name: p, pattern: a, definition: {max-age: 1D}}] | the key 'max-age' is not supported
+            policies: [{name: p, pattern: a, definition: {max-age: 1d}}] | invalid max-age
+            policies: [{name: p, pattern: a, definition: {shards-per-node: 1}}] | the key 'shards-per-node' is not supported
             operator-policies: [{name: p, pattern: a, definition: {dead-letter-exchange: e}}] | cannot set
             """)
     void shouldReportOneErrorWithItsLine(String entry, String error) {

@@ -128,17 +128,18 @@ class HttpDefinitionsIT {
                  'permissions': [{'user': 'nobody', 'vhost': 'new', 'configure': '', 'write': '', 'read': ''}],
                  'topic_permissions': [{}],
                  'parameters': [{'component': 'shovel', 'name': 's', 'vhost': '/'}],
-                 'policies': [{'vhost': 'new', 'name': 'p', 'pattern': '', 'definition': {'max-age': '1D'}}],
+                 'policies': [{'vhost': 'new', 'name': 'p', 'pattern': '', 'definition': {'shards-per-node': 1}}],
                  'exchanges': [{'vhost': 'new', 'name': 'e', 'type': 'x-random'}],
                  'queues': [{'vhost': 'new', 'name': 'valid'}, {'vhost': 'missing', 'name': 'q'},
-                            {'vhost': 'new', 'name': 's', 'type': 'stream'}, {'vhost': '/', 'name': 'work'}],
+                            {'vhost': 'new', 'name': 's', 'type': 'odd'}, {'vhost': '/', 'name': 'work'}],
                  'bindings': [{'vhost': 'new', 'source': 'amq.topic', 'destination': 'q', 'destination_type': 'queue'}]}
                 """);
 
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.json().path("problems")).hasSize(10);
         assertThat(response.reason()).contains("user 'bad'", "'nobody' not found", "topic_permissions[0]", "'shovel'",
-                "'max-age'", "'x-random'", "queues[1]: no vhost", "streams", "inequivalent", "no queue 'q'");
+                "'shards-per-node'", "'x-random'", "queues[1]: no vhost", "queue type 'odd'", "inequivalent",
+                "no queue 'q'");
         assertThat(admin.get("/api/definitions").http().body()).isEqualTo(before);
     }
 

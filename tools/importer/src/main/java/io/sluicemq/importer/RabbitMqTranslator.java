@@ -185,13 +185,16 @@ final class RabbitMqTranslator {
                 .ifPresent(type -> arguments.putIfAbsent("x-queue-type", type));
         Object type = arguments.getOrDefault("x-queue-type", "classic");
         if (type.equals("stream")) {
-            throw source.unsupported("streams are not supported");
+            source.approximated(
+                    "the stream starts empty, at offset 0, and clients of the stream protocol cannot use it");
         } else if (type.equals("quorum")) {
             source.approximated("the queue is replicated only if SluiceMQ runs as a cluster");
         }
         String name = source.get("name").text();
         config.declarations(host(source), "queues").append(name, queue.put("arguments", arguments));
-        links.declared(host(source), name, type + "_queues");
+        if (!type.equals("stream")) {
+            links.declared(host(source), name, type + "_queues");
+        }
     }
 
     private void binding(SourceNode source) {

@@ -25,10 +25,10 @@ class RabbitMqTranslatorTest extends ImportFixture {
                  "exchanges": [{"name": "x", "vhost": "shop", "type": "topic", "durable": true, "arguments": {}},
                   {"name": "later", "vhost": "shop", "type": "x-random"}],
                  "queues": [{"name": "q", "vhost": "shop", "durable": false, "arguments": {"x-message-ttl": 5}},
-                  {"name": "s", "vhost": "shop", "arguments": {"x-queue-type": "stream"}}],
+                  {"name": "s", "vhost": "shop", "arguments": {"x-queue-type": "odd"}}],
                  "bindings": [{"source": "x", "vhost": "shop", "destination": "q", "destination_type": "queue", "routing_key": "#"},
                   {"source": "x", "vhost": "shop", "destination": "s", "destination_type": "queue", "routing_key": "#"}],
-                 "policies": [{"name": "p", "vhost": "shop", "pattern": "^q", "definition": {"max-length": 9, "max-age": "1D"}}],
+                 "policies": [{"name": "p", "vhost": "shop", "pattern": "^q", "definition": {"max-length": 9, "shards-per-node": 1}}],
                  "parameters": [{"component": "vhost-limits", "vhost": "shop", "name": "limits", "value": {"max-queues": 7}}]}
                 """.formatted(hash));
 
@@ -48,7 +48,8 @@ class RabbitMqTranslatorTest extends ImportFixture {
                     policies: [{name: p, pattern: ^q, apply-to: all, priority: 0, definition: {max-length: 9}}]
                 """.formatted(hash));
         assertReported("d.json:5: unsupported", "d.json:8: unsupported",
-                "d.json:10: unsupported", "d.json:12: unsupported", "d.json:13: unsupported: policies[p]/max-age");
+                "d.json:10: unsupported", "d.json:12: unsupported",
+                "d.json:13: unsupported: policies[p]/shards-per-node");
         assertThat(report()).noneMatch(line -> line.contains(hash));
     }
 
@@ -132,10 +133,26 @@ class RabbitMqTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldImportStreamsAndTheirRetention() throws IOException {
+        convert("d.json", """
+                {"queues": [{"name": "s", "type": "stream", "arguments": {"x-max-age": "7D"}}],
+                 "policies": [{"name": "p", "pattern": "s", "apply-to": "streams", "definition": {"max-age": "1D"}}]}
+                """);
+
+        assertOutput("""
+                declarations:
+                  - virtual-host: /
+                    queues: [{name: s, arguments: {x-max-age: 7D, x-queue-type: stream}}]
+                    policies: [{name: p, pattern: s, apply-to: streams, priority: 0, definition: {max-age: 1D}}]
+                """);
+        assertReported("d.json:1: approximated: queues[s]");
+    }
+
+    @Test
     void shouldReportADroppedShovelFirst() throws IOException {
         convert("d.json", """
                 {"users": [{"name": "guest", "password": "guest"}],
-                 "queues": [{"name": "q", "type": "quorum"}, {"name": "s", "type": "stream"}],
+                 "queues": [{"name": "q", "type": "quorum"}, {"name": "s", "type": "odd"}],
                  "parameters": [{"component": "shovel", "name": "lost", "value": {"src-exchange": "x"}}]}
                 """);
 

@@ -58,6 +58,7 @@ public final class QueueSnapshot {
         private PagedIndex.@Nullable IndexSnapshot index;
         private long firstPagedSequence = Long.MAX_VALUE;
         private List<IndexBlock> blocks = List.of();
+        private boolean keepsNumbers;
         private int nextBlock;
         private long nextSequence;
         private int next;
@@ -137,6 +138,7 @@ public final class QueueSnapshot {
                 PrioritySnapshot target = open(levels, number);
                 target.index = ready.paged(number).snapshot();
                 target.blocks = durableBlocks(ready.paged(number).stored());
+                target.keepsNumbers = !target.blocks.isEmpty();
                 target.nextSequence = ready.nextSequence(number);
                 target.firstPagedSequence = ready.paged(number).firstSequence();
             }
@@ -149,6 +151,22 @@ public final class QueueSnapshot {
             }
         }
         return snapshot;
+    }
+
+    /** Includes the offsets of a stream, and its next offset even if it has no messages. */
+    public QueueSnapshot withOffsets(long nextOffset) {
+        if (levels.isEmpty()) {
+            levels.add(new PrioritySnapshot(0));
+            levels.getFirst().index = new PagedIndex().snapshot();
+        }
+        levels.getFirst().keepsNumbers = true;
+        levels.getFirst().nextSequence = nextOffset;
+        return this;
+    }
+
+    /** Returns whether a section holds the time of a queue's clock, which differs between any two snapshots. */
+    public static boolean isClock(ByteBuffer section) {
+        return section.get(section.position()) == CLOCK;
     }
 
     /** Includes the scheduled messages that are in index blocks. */
@@ -207,7 +225,7 @@ public final class QueueSnapshot {
             return hasMore();
         }
         PrioritySnapshot at = levels.get(level);
-        if (at.next == at.residents.size() && !at.blocks.isEmpty()) {
+        if (at.next == at.residents.size() && at.keepsNumbers) {
             encodeNumbered(at, out);
             return hasMore();
         }

@@ -22,6 +22,7 @@ import io.sluicemq.store.RecordSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -60,6 +61,11 @@ public final class RecoveredMessages {
     private final Map<Long, DeadLetterMark> deadLetterMarks = new HashMap<>(0);
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
     private final RecoveredHolds holds = new RecoveredHolds();
+
+    /** A stream's replayed messages for which no record has stated an offset, by position. */
+    private final Map<Long, IndexEntry> withoutOffset = new LinkedHashMap<>(0);
+
+    private long recordedOffsetsEnd;
     private boolean queueDeleted;
     private boolean paused;
     private long clockOffsetMillis;
@@ -81,14 +87,52 @@ public final class RecoveredMessages {
             long ttlMillis, long notBeforeMillis) {
         lastClockMillis = publishedMillis + clockOffsetMillis;
         long dueAt = SteadyClock.shift(notBeforeMillis, clockOffsetMillis);
-        long expiresAt = QueueEntry.expiresAt(lastClockMillis, dueAt, ttlMillis, options.messageTtlMillis());
+        long expiresAt = options.stream()
+                ? QueueEntry.NEVER
+                : QueueEntry.expiresAt(lastClockMillis, dueAt, ttlMillis, options.messageTtlMillis());
         int level = options.levelOf(priority);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(
                     level, position, share, headerBytes, bodyBytes, expiresAt, dueAt, null, null));
+        } else if (options.stream()) {
+            withoutOffset.putIfAbsent(position,
+                    new IndexEntry(0, position, share, headerBytes, bodyBytes, lastClockMillis));
         } else {
             add(level, position, share, headerBytes, bodyBytes, expiresAt);
         }
+    }
+
+    /** Adds the entries of a stream's record of offsets, except those that the checkpoint covers. */
+    public void onOffsets(List<IndexEntry> entries) {
+        if (!options.stream()) {
+            return; // a repair has replaced the lost declaration of the stream
+        }
+        for (IndexEntry each : entries) {
+            if (withoutOffset.remove(each.position()) == null) {
+                markPossibleDuplicate(each.position()); // it may be among the scheduled messages
+            }
+            if (each.sequence() >= open(0).nextSequence()) {
+                open(0).append(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                        each.expiresAtMillis(), null);
+            }
+        }
+    }
+
+    /** No consumer has received these messages, so they may have other offsets than before the restart. */
+    private void appendWithoutOffset() {
+        recordedOffsetsEnd = open(0).nextSequence();
+        long millis = open(0).latestMillis(blocks(0));
+        for (IndexEntry each : withoutOffset.values()) {
+            millis = Math.max(millis, each.expiresAtMillis());
+            add(0, each.position(), each.share(), each.headerBytes(), each.bodyBytes(), millis);
+            markPossibleDuplicate(each.position());
+        }
+        withoutOffset.clear();
+    }
+
+    /** Returns the first offset of a stream that the journal does not have yet. Call after {@link #finish}. */
+    public long recordedOffsetsEnd() {
+        return recordedOffsetsEnd;
     }
 
     /** Returns the offset of the queue's clock. The wall clock measures the downtime, which is never negative. */
@@ -252,7 +296,7 @@ public final class RecoveredMessages {
             return;
         }
         PositionSet needed = new PositionSet();
-        Stream.of(possibleDuplicates, deadLetterMarks.keySet(), holds.acknowledged().keySet(),
+        Stream.of(possibleDuplicates, withoutOffset.keySet(), deadLetterMarks.keySet(), holds.acknowledged().keySet(),
                 transfers == null ? Set.<Long>of() : transfers.positions())
                 .forEach(positions -> positions.forEach(position -> needed.add(finalPosition(position, moves))));
         blocks.apply(new RecoveredBlocks.Replay() {
@@ -309,8 +353,10 @@ public final class RecoveredMessages {
     /** Returns the unnumbered entry of a message whose index block is lost. Its header size is corrected on page-in. */
     public IndexEntry rebuildEntry(CommitRecord.Publish message) {
         long dueAt = SteadyClock.shift(message.notBeforeMillis(), clockOffsetMillis);
-        long expiresAt = QueueEntry.expiresAt(message.publishedMillis() + clockOffsetMillis, dueAt, message.ttlMillis(),
-                options.messageTtlMillis());
+        long expiresAt = options.stream()
+                ? Math.max(dueAt, message.publishedMillis() + clockOffsetMillis)
+                : QueueEntry.expiresAt(message.publishedMillis() + clockOffsetMillis, dueAt, message.ttlMillis(),
+                        options.messageTtlMillis());
         return new IndexEntry(ScheduledMessage.UNNUMBERED, message.position(),
                 BrokerJournal.share(message.payloadBytes(), message.queueIds().length), 0,
                 message.bodyBytes(), expiresAt, options.levelOf(message.priority()), dueAt);
@@ -353,6 +399,9 @@ public final class RecoveredMessages {
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
     public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
+        if (options.stream()) {
+            appendWithoutOffset();
+        }
         if (queueDeleted) {
             transfers = null;
             holds.byBranch().clear();
@@ -383,8 +432,9 @@ public final class RecoveredMessages {
             int[] count = expiring;
             int priority = level;
             // Only their sequence numbers order the entries among the blocks.
-            boolean keepsNumbers = !blocks(level).isEmpty();
-            remaining.skipTo(keepsNumbers ? found.nextSequence() : 0);
+            long keptNumbersEnd =
+                    options.stream() ? recordedOffsetsEnd : blocks(level).isEmpty() ? 0 : found.nextSequence();
+            remaining.skipTo(keptNumbersEnd);
             blocks(level).forEach(each -> count[priority] += (int) each.totals().expiring());
             found.forEachNumbered((sequence, position, share, headerBytes, bodyBytes, expires, message) -> {
                 long at = unchanged ? position : finalPosition(position, moves);
@@ -406,7 +456,8 @@ public final class RecoveredMessages {
                     stillFailed.put(at, 0); // the new position no longer implies that it was delivered
                 }
                 if (!unchanged) {
-                    remaining.append(keepsNumbers ? sequence : remaining.nextSequence(), at, share, headerBytes,
+                    remaining.append(sequence < keptNumbersEnd ? sequence : remaining.nextSequence(), at, share,
+                            headerBytes,
                             bodyBytes, expires, null);
                 }
             });

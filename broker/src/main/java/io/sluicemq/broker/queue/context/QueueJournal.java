@@ -6,6 +6,7 @@ import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
 import java.util.List;
@@ -92,6 +93,16 @@ public interface QueueJournal {
     void recordTransfers(BridgeRecord.Transfers transfers);
 
     void recordXa(XaRecord record);
+
+    /** Records the offsets of a stream's messages. */
+    void recordOffsets(List<IndexEntry> entries);
+
+    /**
+     * Writes a durable record for a message that has arrived without one, and sets {@link #lastRecordBytes}.
+     *
+     * @return its position, or a negative value if the journal or the queue's share of the disk has no capacity
+     */
+    long writeDurable(Message message);
 
     /**
      * Reports messages for the queue's share of the disk.

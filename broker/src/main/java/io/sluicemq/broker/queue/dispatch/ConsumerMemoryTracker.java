@@ -63,13 +63,13 @@ final class ConsumerMemoryTracker {
         if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {
             consumer.unsent.add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
                     message.chunks() != null && message.chunks().heapBytes() == 0,
-                    queue.memory.holdOutput(consumer.client(), message, !consumer.isPresettled()));
+                    queue.memory.holdOutput(consumer.client(), message, consumer.leavesMessagesCharged()));
         }
     }
 
-    /** Charges a presettled consumer's unsent bytes that have no hold. This may resume producers. */
+    /** Charges the unsent bytes that neither the queue nor a hold accounts for. This may resume producers. */
     void updateInFlight(QueueConsumer consumer) {
-        if (consumer.isPresettled()) {
+        if (!consumer.leavesMessagesCharged()) {
             queue.memory.adjust(
                     consumer.unsent.recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));
         }

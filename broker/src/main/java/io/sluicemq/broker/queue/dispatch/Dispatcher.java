@@ -18,6 +18,7 @@ import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.stream.StreamMessages;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +37,10 @@ public final class Dispatcher {
     private final ConsumerDrainTracker drains = new ConsumerDrainTracker(this);
     private final ConsumerMemoryTracker consumerMemory;
     private final SelectorScanner scanner;
+
+    /** Null unless the queue is a stream. */
+    private final @Nullable StreamScanner streamScanner;
+
     private final QueuePager pager;
     final SnapshotRef<Long> limitingRate = new SnapshotRef<>(0L);
     private boolean dispatching;
@@ -46,8 +51,9 @@ public final class Dispatcher {
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
-    public Dispatcher(QueueState queue, QueuePager pager) {
+    public Dispatcher(QueueState queue, QueuePager pager, @Nullable StreamMessages stream) {
         this.queue = queue;
+        this.streamScanner = stream == null ? null : new StreamScanner(queue, stream, pager, this);
         this.pager = pager;
         this.scanner = new SelectorScanner(queue, pager, this);
         this.gets = new PendingGets(queue, this);
@@ -158,6 +164,10 @@ public final class Dispatcher {
         }
         if (throttle != null && throttle.blocks(consumer)) {
             throttle.offerAfterPause(consumer);
+            return true;
+        }
+        if (streamScanner != null) {
+            streamScanner.request(consumer);
             return true;
         }
         boolean filters = consumer.filters() || grouped;
@@ -445,6 +455,45 @@ public final class Dispatcher {
         copy.deliver(queue.loop());
     }
 
+    /** Delivers a message that stays in the stream. */
+    void deliverFromStream(QueueEntry entry, QueueConsumer consumer) {
+        entry.assignTo(consumer);
+        if (!consumer.isPresettled()) {
+            entry.markUnsettledCopy();
+        }
+        if (throttle != null) {
+            throttle.onDelivered(consumer);
+        }
+        consumer.onDelivered(entry.windowBytes());
+        consumerMemory.onDelivered(consumer, entry.message);
+        consumerMemory.updateInFlight(consumer);
+        queue.onDispatched(entry);
+        queue.rates.countOut();
+        queue.counters().add(Counter.DELIVERED, 1);
+        entry.deliver(queue.loop());
+    }
+
+    /** Any outcome frees the consumer's prefetch. Only a message that has not reached the client is sent again. */
+    public void settleInStream(QueueEntry entry, Outcome outcome, @Nullable Completion completion) {
+        QueueConsumer consumer = entry.assignedConsumer();
+        consumer.onSettled(entry.windowBytes());
+        onSettled(entry);
+        if (outcome == Outcome.RELEASED && !consumer.hasEnded()) {
+            consumer.cursor().onRequeued(0, entry.sequence);
+        } else if (outcome == Outcome.ACCEPTED) {
+            queue.rates.countAcknowledged();
+        }
+        if (completion != null) {
+            completion.succeed(queue.loop());
+        }
+        reoffer(consumer);
+    }
+
+    /** Returns how many messages the retention of a stream has removed ahead of its consumers, once for each. */
+    public long missedMessages() {
+        return streamScanner == null ? 0 : streamScanner.missedMessages();
+    }
+
     /** Applies the outcome of one of a consumer's {@link UnsettledCopies}. */
     public void settleCopy(QueueEntry copy, Outcome outcome, @Nullable Completion completion) {
         QueueConsumer consumer = copy.assignedConsumer();
@@ -514,7 +563,16 @@ public final class Dispatcher {
         consumerMemory.failStalledConsumers();
     }
 
+    public void onConsumerAdded(QueueConsumer consumer) {
+        if (streamScanner != null) {
+            streamScanner.add(consumer);
+        }
+    }
+
     public void onConsumerEnded(QueueConsumer consumer) {
+        if (streamScanner != null) {
+            streamScanner.remove(consumer);
+        }
         consumerMemory.onEnded(consumer);
     }
 
@@ -552,6 +610,9 @@ public final class Dispatcher {
         if (queue.ready.size() == 0 || !consumer.hasDemand() || !queue.consumers.isEligible(consumer)
                 || queue.dequeue.isDeadLetterBacklogFull()) {
             return true;
+        }
+        if (streamScanner != null) {
+            return consumer.cursor().hasReached(ends) || !pager.mayScan();
         }
         // With an open window it has already received every resident match.
         if (consumer.isScanPending() && consumer.isWindowOpen()) {

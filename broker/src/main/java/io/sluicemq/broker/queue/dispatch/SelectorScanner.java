@@ -32,7 +32,7 @@ final class SelectorScanner {
     /** Resident messages examined per loop iteration, so that other work is not delayed. */
     private static final int MAX_SCANNED = 4096;
     /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
-    private static final long MIN_COUNTED_COST = 1024;
+    static final long MIN_COUNTED_COST = 1024;
 
     /** The messages that a consumer with search keys examines before it consults the index again. */
     private static final int SEARCH_STEP = 4;

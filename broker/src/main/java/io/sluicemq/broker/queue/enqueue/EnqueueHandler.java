@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import io.sluicemq.broker.queue.stream.StreamMessages;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -48,11 +49,15 @@ public final class EnqueueHandler {
     /** Null unless this is a last-value queue. */
     private final @Nullable LastValueIndex lastValues;
 
+    /** Null unless the queue is a stream. */
+    private final @Nullable StreamMessages stream;
+
     private final QueuePager pager;
 
     public EnqueueHandler(
             QueueState queue, QueuePager pager, ExpiryScheduler expiry, Dispatcher dispatcher,
-            SlowConsumerDetector slowConsumers, @Nullable LastValueIndex lastValues) {
+            SlowConsumerDetector slowConsumers, @Nullable LastValueIndex lastValues, @Nullable StreamMessages stream) {
+        this.stream = stream;
         this.queue = queue;
         this.pager = pager;
         this.expiry = expiry;
@@ -79,11 +84,15 @@ public final class EnqueueHandler {
             queue.dequeue.refuse(message, position, share);
             return rejection;
         }
-        add(message, position, share);
+        if (!add(message, position, share)) {
+            return new BrokerError.AddressFull(queue.name(), queue.account().virtualHost(),
+                    "the journal has no capacity");
+        }
         if (producer != null) {
             overflow.onEnqueued(producer);
         }
-        if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()) {
+        if (producer != null && stream == null && queue.consumers.hasLocal() && queue.ready.size() > 0
+                && !queue.isPaused()) {
             queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }
         return null;
@@ -142,13 +151,12 @@ public final class EnqueueHandler {
                 queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
                 queue.clock().fromWall(message.notBeforeMillis()), null, charge);
-        if (message.notBeforeMillis() > queue.loop().currentTimeMillis()) {
+        if (isEarly(message.notBeforeMillis())) {
             scheduled.add(entry);
             scheduled.startTimer();
             queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         } else {
-            pager.appendScheduled(entry);
-            queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+            appendPaged(entry);
         }
     }
 
@@ -172,14 +180,60 @@ public final class EnqueueHandler {
                 && publisherId == queue.owner.connectionId();
     }
 
-    private void add(Message message, long position, int share) {
+    /** The broker's own streams record a message when it is published, whatever its delivery time. */
+    private boolean isEarly(long notBeforeMillis) {
+        return notBeforeMillis != 0 && notBeforeMillis > queue.loop().currentTimeMillis()
+                && (stream == null || queue.role() == QueueRole.CLIENT);
+    }
+
+    /** Returns false if the message was dropped, because it has no record and a stream could not write one. */
+    private boolean add(Message message, long position, int share) {
+        if (stream == null || position != QueueEntry.NOT_JOURNALED) {
+            addOrSchedule(message, position, share);
+            return true;
+        }
+        long written = queue.journal.writeDurable(message);
+        if (written < 0) {
+            queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
+            queue.account().recordRejected();
+            queue.dequeue.releaseRejected(message, position, share, true);
+        } else {
+            addOrSchedule(message, written, queue.journal.lastRecordBytes());
+        }
+        return written >= 0;
+    }
+
+    private void addOrSchedule(Message message, long position, int share) {
         queue.rates.countIn();
         long expiresAt = expiry.expiresAt(message);
-        if (message.notBeforeMillis() != 0 && message.notBeforeMillis() > queue.loop().currentTimeMillis()) {
+        if (isEarly(message.notBeforeMillis())) {
             scheduled.add(queue.ready.level(message.priority()), message, position, share, expiresAt);
             queue.counters().add(Counter.DELAYED_MESSAGES, 1);
+        } else if (stream != null) {
+            stream.append(position, share, message.headerBytes(), message.bodyBytes());
+            releaseTopicCharge(message.charge());
+            queue.memory.releaseUnretained(message);
+            expiry.trackPaged();
+            overflow.dropOverflow();
         } else {
             append(message, position, share, expiresAt, false);
+        }
+    }
+
+    private void appendPaged(ScheduledMessage entry) {
+        if (stream == null) {
+            pager.appendScheduled(entry);
+            queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+        } else {
+            stream.append(entry.location, entry.share, entry.headerBytes, entry.bodyBytes);
+            releaseTopicCharge(entry.charge);
+        }
+    }
+
+    /** No consumer of a stream would release the capacity. The record of a chunked body holds its chunks. */
+    private void releaseTopicCharge(@Nullable MessageCapacityCharge charge) {
+        if (charge != null) {
+            charge.onRemoved(queue.loop());
         }
     }
 
@@ -238,8 +292,7 @@ public final class EnqueueHandler {
             append(entry.message, QueueEntry.NOT_JOURNALED, 0, entry.expiresAtMillis, true);
             return;
         }
-        pager.appendScheduled(entry);
-        queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+        appendPaged(entry);
     }
 
     void onBatchEnd() {

@@ -59,6 +59,9 @@ public final class OverflowPolicyHandler {
     private @Nullable Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
 
+    /** The size to which a stream is being shrunk once. */
+    private long shrinkToBytes = Long.MAX_VALUE;
+
     private final QueuePager pager;
 
     OverflowPolicyHandler(
@@ -296,6 +299,25 @@ public final class OverflowPolicyHandler {
         }
     }
 
+    public void shrinkStream(long maxBytes) {
+        shrinkToBytes = Math.min(shrinkToBytes, maxBytes);
+        dropOverflow();
+    }
+
+    /** A stream also counts headers, so that empty messages are limited too. It keeps its newest message. */
+    private boolean exceedsLengthLimit() {
+        int messages = queue.ready.size();
+        if (!queue.options().stream()) {
+            return messages > 0 && limit.isExceededBy(messages, queue.pending.bodyBytes());
+        }
+        long bytes = queue.ready.sizeBytes() - (long) Message.OVERHEAD_BYTES * messages;
+        if (messages > 0 && bytes > shrinkToBytes) {
+            return true;
+        }
+        shrinkToBytes = Long.MAX_VALUE;
+        return messages > 1 && limit.isExceededBy(messages, bytes);
+    }
+
     /** Drops messages beyond the length limit, unless the overflow policy rejects publishes instead. */
     public void dropOverflow() {
         if (dispatcher.isSuspended()) {
@@ -306,7 +328,7 @@ public final class OverflowPolicyHandler {
             return;
         }
         for (int remaining = MAX_DROPS_PER_ITERATION;
-                queue.ready.size() > 0 && limit.isExceededBy(queue.ready.size(), queue.pending.bodyBytes());
+                exceedsLengthLimit();
                 remaining--) {
             if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue.mustDeferEviction()) {
                 return;

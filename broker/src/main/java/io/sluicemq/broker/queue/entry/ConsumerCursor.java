@@ -34,6 +34,9 @@ public final class ConsumerCursor {
     /** The matching work that its last turn paid for and that it has not used yet. */
     public long prepaidCost;
 
+    /** In a stream, the time in epoch milliseconds whose offset has yet to be found; otherwise 0. */
+    public long seekMillis;
+
     public boolean awaitsRead() {
         return readLevel >= 0;
     }
@@ -68,6 +71,16 @@ public final class ConsumerCursor {
             positions = Arrays.copyOf(positions, level + 1);
         }
         positions[level] = Math.max(positions[level], sequence);
+    }
+
+    /** Marks all messages below a sequence number as scanned, and returns how many numbers that skips. */
+    public long skipTo(int level, long sequence) {
+        long skipped = Math.max(0, sequence - position(level));
+        for (; firstRequeued(level) < sequence; skipped++) {
+            requeued.get(level).pollFirst();
+        }
+        advanceTo(level, sequence);
+        return skipped;
     }
 
     /** Returns whether everything below each level's end has been scanned. */

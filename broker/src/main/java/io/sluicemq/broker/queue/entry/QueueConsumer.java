@@ -11,6 +11,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.matching.SearchKey;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.options.StreamSubscription;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -129,6 +130,9 @@ public final class QueueConsumer {
 
     /** Null unless it acknowledges the messages of a non-destructive queue. */
     public @Nullable UnsettledCopies copies;
+    /** Null unless it reads a stream. Set before it subscribes. */
+    public @Nullable StreamSubscription stream;
+
     /** Null unless its address limits the prefetch. */
     public @Nullable PrefetchWindow prefetchWindow;
 
@@ -222,6 +226,11 @@ public final class QueueConsumer {
         return spec.settled() || spec.browseOnly();
     }
 
+    /** Returns whether the queue keeps a delivered message in message memory until it is settled or paged out. */
+    public boolean leavesMessagesCharged() {
+        return !isPresettled() && stream == null;
+    }
+
     public boolean browses() {
         return spec.browseOnly();
     }
@@ -294,13 +303,15 @@ public final class QueueConsumer {
 
     /** Returns whether it scans for messages instead of taking the head of the queue. */
     public boolean filters() {
-        return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly();
+        return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly() || stream != null;
     }
 
     /** Returns the work of {@link #matches}, in units of {@link MessageFilter#cost}. */
     public long matchCost(QueueEntry entry) {
         return (spec.filter() == null ? 0 : spec.filter().cost(entry.message))
-                + linkRuleCost + (constraint == null ? 0 : constraint.cost(entry.message));
+                + linkRuleCost
+                + (stream == null || stream.filterValues().isEmpty() ? 0 : entry.message.headerBytes())
+                + (constraint == null ? 0 : constraint.cost(entry.message));
     }
 
     /** Applies the constraint, and reports the first message that it excludes. */
@@ -323,6 +334,7 @@ public final class QueueConsumer {
         Message message = entry.message;
         return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
                 && (spec.filter() == null || spec.filter().matches(entry.queue.propertiesOf(message)))
+                && (stream == null || stream.matches(message))
                 && !entry.isRefusedBy(this)
                 && canReceive(entry)
                 && (linkRule == null || linkRule.test(entry));

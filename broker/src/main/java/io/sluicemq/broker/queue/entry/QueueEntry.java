@@ -133,12 +133,12 @@ public final class QueueEntry implements Delivery, Runnable {
         };
     }
 
-    /** Returns whether it is one of its consumer's {@link UnsettledCopies}, and therefore not part of the queue. */
+    /** Returns whether it comes from a stream or is one of the {@link UnsettledCopies}, so that no outcome removes it. */
     public boolean isUnsettledCopy() {
         return slot == COPY_SLOT;
     }
 
-    void markUnsettledCopy() {
+    public void markUnsettledCopy() {
         slot = COPY_SLOT;
     }
 
@@ -275,6 +275,11 @@ public final class QueueEntry implements Delivery, Runnable {
     @Override
     public String arrivalAddress() {
         return message().arrivalAddress(queue.id());
+    }
+
+    @Override
+    public long streamOffset() {
+        return queue.options().stream() ? sequence : NO_OFFSET;
     }
 
     @Override

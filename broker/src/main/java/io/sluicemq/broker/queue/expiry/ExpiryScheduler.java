@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PagedMessageRemover;
@@ -55,7 +56,7 @@ public final class ExpiryScheduler {
 
     /** @param ttlMillis the message's own time-to-live, or {@link Message#NO_TTL} */
     public long expiresAt(long ttlMillis, long notBeforeMillis) {
-        return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL
+        return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL || queue.options().stream()
                 ? QueueEntry.NEVER
                 : QueueEntry.expiresAt(queue.clock().millis(), queue.clock().fromWall(notBeforeMillis), ttlMillis,
                         queueTtl);
@@ -102,12 +103,21 @@ public final class ExpiryScheduler {
         if (suspended && !mustSuspend()) {
             suspended = false;
             startTimer(queue.clock().millis(), queue.clock().millis());
-        } else if (!suspended && queue.pending.hasExpiring()) {
-            long next = paged.nextExpiry();
+        } else if (!suspended && pagedMayExpire()) {
+            long next = SteadyClock.shift(paged.nextExpiry(), retentionMillis());
             if (next < timerMillis) {
                 startTimer(next, queue.clock().millis());
             }
         }
+    }
+
+    private boolean pagedMayExpire() {
+        return queue.pending.hasExpiring() && retentionMillis() != QueueOptions.NONE;
+    }
+
+    /** Returns how long a message outlives the time in its index entry, which in a stream is that of the append. */
+    private long retentionMillis() {
+        return queue.options().stream() ? queue.options().maxAgeMillis() : 0;
     }
 
     /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
@@ -148,8 +158,8 @@ public final class ExpiryScheduler {
         if (entry != null) {
             startTimer(entry.expiresAtMillis, now);
         }
-        if (queue.pending.hasExpiring()) {
-            paged.expireDue(now, queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
+        if (pagedMayExpire()) {
+            paged.expireDue(now - retentionMillis(), queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
             trackPaged();
         }
     }

@@ -5,6 +5,7 @@ package io.sluicemq.broker.queue.index;
  *
  * @param sequence its sequence number in its priority level or, if it is scheduled, its order of arrival
  * @param location a journal position, optionally flagged {@link PagedIndex#TRANSIENT}
+ * @param expiresAtMillis in a stream, the time of the append
  * @param level 0 unless it is scheduled, as is {@code notBeforeMillis}
  */
 public record IndexEntry(

@@ -233,6 +233,25 @@ public final class PagedIndex {
         return entries;
     }
 
+    /** Returns the first entry in memory from a sequence number and a time on; {@link Long#MAX_VALUE} if none. */
+    long firstInMemory(long sequence, long millis) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
+            for (int i = chunk.indexOf(sequence); i < chunk.to(); i++) {
+                if (!chunk.isHole(i) && chunk.expiresAt(i) >= millis) {
+                    return chunk.sequence(i);
+                }
+            }
+        }
+        return Long.MAX_VALUE;
+    }
+
+    /** Returns the latest time among the entries in memory and these blocks, or 0. Visits every entry in memory. */
+    public long latestMillis(List<IndexBlock> blocks) {
+        long[] latest = {blocks.stream().mapToLong(IndexBlock::latestMillis).max().orElse(0)};
+        forEach((_, _, _, _, millis, _) -> latest[0] = Math.max(latest[0], millis));
+        return latest[0];
+    }
+
     /** Inserts entries with ascending sequence numbers, none of which is in the index. */
     public void insertAll(List<IndexEntry> entries) {
         if (entries.isEmpty() || firstInMemory(entries.getFirst().sequence()) <= entries.getLast().sequence()) {
@@ -390,14 +409,7 @@ public final class PagedIndex {
     }
 
     long firstInMemory(long sequence) {
-        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
-            for (int i = chunk.indexOf(sequence); i < chunk.to(); i++) {
-                if (!chunk.isHole(i)) {
-                    return chunk.sequence(i);
-                }
-            }
-        }
-        return Long.MAX_VALUE;
+        return firstInMemory(sequence, Long.MIN_VALUE);
     }
 
     public boolean contains(long sequence) {

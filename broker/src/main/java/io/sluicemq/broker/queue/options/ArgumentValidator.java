@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.options;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.topology.TopologyOperations;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -36,10 +37,26 @@ public enum ArgumentValidator {
                         kind, resource, virtualHost, each.getKey(), "this argument is not supported");
             }
         }
+        if (this == QUEUE && !"stream".equals(String.valueOf(arguments.get(TopologyOperations.QueueSpec.TYPE)))
+                && refuseStreamArguments(resource, virtualHost, arguments) instanceof BrokerError error) {
+            return error;
+        }
         Object timeout = arguments.get(CONSUMER_TIMEOUT);
         if (kind == Kind.QUEUE && timeout != null && consumerTimeoutMillis(arguments) == 0) {
             String reason = "expected a positive integer, got '" + timeout + "'";
             return new BrokerError.InvalidArgument(kind, resource, virtualHost, CONSUMER_TIMEOUT, reason);
+        }
+        return null;
+    }
+
+    /** Checks the arguments of a queue that is not a stream, or of one of its consumers. Returns the error, or null. */
+    public static @Nullable BrokerError refuseStreamArguments(
+            String queue, String virtualHost, Map<String, @Nullable Object> arguments) {
+        for (Map.Entry<String, Object> each : arguments.entrySet()) {
+            if (StreamArguments.requiresStream(each.getKey()) && isEnabled(each.getValue())) {
+                return new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, each.getKey(),
+                        "this argument is not supported unless the queue is a stream");
+            }
         }
         return null;
     }

@@ -29,7 +29,8 @@ import org.jspecify.annotations.Nullable;
  * x-delivery-limit           negative for unlimited      redeliveries before a message is dead-lettered
  * x-last-value-key           header name                 keeps only the newest ready message for each value
  * x-non-destructive          boolean                     consumers receive copies, and the messages stay
- * x-queue-type               classic, quorum             quorum requires a durable queue
+ * x-queue-type               classic, quorum, stream     the last two require a durable queue
+ * x-max-age                  an age such as 7D           retention of a stream; see {@link StreamArguments}
  * x-queue-mode               default, lazy               ignored; paging is automatic
  * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
  * no-local                   boolean                     drops messages published by the owning connection
@@ -57,6 +58,8 @@ public record QueueOptions(
         boolean singleActiveConsumer,
         long deliveryLimit,
         boolean quorum,
+        boolean stream,
+        long maxAgeMillis,
         RedeliveryBackoff redelivery,
         boolean noLocal,
         @Nullable MessageFilter filter,
@@ -226,7 +229,7 @@ public record QueueOptions(
                     throw in.invalid("x-queue-type", "a quorum queue must be durable, not exclusive, not auto-delete");
                 }
             }
-            case "stream" -> throw in.invalid("x-queue-type", "streams are not supported; use classic or quorum");
+            case "stream" -> StreamArguments.check(spec, qpid);
             default -> throw in.invalid("x-queue-type", "unknown queue type '" + type + "'");
         }
         in.oneOf("x-queue-mode", "default", "default", "lazy");
@@ -258,6 +261,8 @@ public record QueueOptions(
                 in.flag("x-single-active-consumer"),
                 deliveryLimit(in),
                 type.equals("quorum"),
+                spec.isStream(),
+                spec.isStream() ? StreamArguments.maxAgeMillis(in) : NONE,
                 redelivery,
                 in.flag("no-local"),
                 filter == null ? in.filter("x-filter", filters) : filter,

@@ -115,7 +115,7 @@ public final class PagedMessageRemover {
             return; // the timer is set again afterwards
         }
         List<QueueEntry> due = new ArrayList<>();
-        long dueMillis = pass == null ? nowMillis : pass.startMillis;
+        long dueMillis = pass == null ? nowMillis : Math.min(nowMillis, pass.startMillis); // a retention may have grown
         PagedIndex toLoad = null;
         for (int level = 0; level < queue.ready.levels() && due.size() < EXPIRY_BATCH; level++) {
             PagedIndex index = queue.ready.findPaged(level);

@@ -63,6 +63,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         }
         ObjectNode json = NodeHttpRoutes.versions(server)
                 .put("rates_mode", "basic")
+                .put("disable_stats", false)
                 .put("default_queue_type", VirtualHostMetadata.CLASSIC)
                 .put("management_version", server.version())
                 .put("cluster_name", server.nodeName())

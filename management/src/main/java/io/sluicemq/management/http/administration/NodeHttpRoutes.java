@@ -30,7 +30,8 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     /** RabbitMQ's feature flags for features that the broker has. */
     private static final List<String> FEATURE_FLAGS =
-            List.of("implicit_default_bindings", "quorum_queue", "user_limits", "virtual_host_metadata");
+            List.of("implicit_default_bindings", "quorum_queue", "stream_filtering", "stream_queue", "user_limits",
+                    "virtual_host_metadata");
 
     public List<HttpRoute> routes() {
         return List.of(

@@ -125,6 +125,7 @@ public final class ApiException extends RuntimeException {
                 badRequest("invalid arg '" + e.argument() + "' for " + e.kind().label() + " '" + e.name() + "'"
                         + in(e.virtualHost()) + ": " + e.reason());
             case BrokerError.UnknownExchangeType e -> badRequest("unknown exchange type '" + e.type() + "'");
+            case BrokerError.UnsupportedByStream e -> badRequest(e.reason());
             case BrokerError.NotAllowed e ->
                 badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + ": " + e.reason());
             case BrokerError.AccessRefused e -> forbidden(e.reason());

@@ -39,6 +39,7 @@ final class Amqp091ErrorMapper {
                     method,
                     "invalid arg '" + e.argument() + "' for " + describe(e.kind(), e.name(), e.virtualHost()) + ": "
                             + e.reason());
+            case BrokerError.UnsupportedByStream e -> ProtocolFault.at(method, ReplyCode.NOT_IMPLEMENTED, e.reason());
             case BrokerError.NotAllowed e ->
                 accessRefused(method, describe(e.kind(), e.name(), e.virtualHost()) + ": " + e.reason());
             case BrokerError.AccessRefused e when e.kind() == Kind.VIRTUAL_HOST -> ProtocolFault.at(
@@ -71,7 +72,7 @@ final class Amqp091ErrorMapper {
 
     /** Whether the error closes the connection, not just the channel (spec, exchange.declare, rule "support"). */
     static boolean closesConnection(BrokerError error) {
-        return error instanceof BrokerError.UnknownExchangeType;
+        return error instanceof BrokerError.UnknownExchangeType || error instanceof BrokerError.UnsupportedByStream;
     }
 
     private static ProtocolFault precondition(int method, String text) {

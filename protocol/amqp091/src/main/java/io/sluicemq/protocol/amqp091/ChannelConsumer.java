@@ -2,8 +2,10 @@ package io.sluicemq.protocol.amqp091;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
@@ -146,6 +148,18 @@ final class ChannelConsumer implements ConsumerTarget {
     @Override
     public DeliveryConstraint constraint() {
         return consumeHandler.constraint();
+    }
+
+    /** As in RabbitMQ, the consumer of a stream must limit its prefetch and acknowledge. */
+    @Override
+    public @Nullable BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
+        if (!browses && consumeHandler.prefetch() == 0 && consumeHandler.sharedPrefetch() == 0) {
+            return new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, spec.queue(), virtualHost, "prefetch-count",
+                    "consumer prefetch count is not set for a stream; call basic.qos first");
+        }
+        return noAck
+                ? new BrokerError.UnsupportedByStream(spec.queue(), virtualHost, "automatic acknowledgement")
+                : null;
     }
 
     @Override

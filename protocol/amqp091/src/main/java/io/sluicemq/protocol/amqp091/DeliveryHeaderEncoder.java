@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
@@ -11,7 +12,7 @@ import java.util.List;
 
 /**
  * Produces a delivery's property bytes. The publisher's bytes are reused unless the broker adds RabbitMQ's
- * {@code x-delivery-count} or dead-letter headers. Dead-lettering also removes the expiration, which no longer applies.
+ * {@code x-delivery-count}, {@code x-stream-offset} or dead-letter headers. Dead-lettering also removes the expiration, which no longer applies.
  */
 final class DeliveryHeaderEncoder {
 
@@ -19,14 +20,18 @@ final class DeliveryHeaderEncoder {
 
     static byte[] of(Delivery delivery) {
         Message message = delivery.message();
-        return message.deaths().isEmpty() && !failedBefore(delivery)
+        return message.deaths().isEmpty() && !addsHeaders(delivery)
                 ? message.header()
                 : encode(BasicProperties.of(message.header()), message.deaths(), delivery);
     }
 
     /** Encodes the properties of a message converted from another protocol. */
     static byte[] of(BasicProperties converted, List<DeadLetterEvent> deaths, Delivery delivery) {
-        return deaths.isEmpty() && !failedBefore(delivery) ? converted.bytes() : encode(converted, deaths, delivery);
+        return deaths.isEmpty() && !addsHeaders(delivery) ? converted.bytes() : encode(converted, deaths, delivery);
+    }
+
+    private static boolean addsHeaders(Delivery delivery) {
+        return failedBefore(delivery) || delivery.streamOffset() != Delivery.NO_OFFSET;
     }
 
     private static boolean failedBefore(Delivery delivery) {
@@ -41,6 +46,9 @@ final class DeliveryHeaderEncoder {
         }
         if (failedBefore(delivery)) {
             editor.setHeader(DeadLetterHeaders.DELIVERY_COUNT, (long) delivery.deliveryCount());
+        }
+        if (delivery.streamOffset() != Delivery.NO_OFFSET) {
+            editor.setHeader(ConsumerSpec.STREAM_OFFSET, delivery.streamOffset());
         }
         return editor.build().bytes();
     }

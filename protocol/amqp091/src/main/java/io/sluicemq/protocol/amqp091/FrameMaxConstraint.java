@@ -14,7 +14,7 @@ import io.sluicemq.protocol.common.conversion.BodyConversion;
  */
 record FrameMaxConstraint(int frameMax, boolean absoluteExpiry) implements DeliveryConstraint {
 
-    /** An upper bound for the framing and the delivery count header. */
+    /** An upper bound for the framing and the header with the delivery count or the stream offset. */
     private static final int ADDED_BYTES = 256;
 
     /** An upper bound for the growth of each header byte in a conversion. */

@@ -52,11 +52,8 @@ final class Amqp10Handshake implements ConnectionHandshake {
     /** A shorter idle timeout would flood the connection with heartbeats. */
     private static final long MIN_IDLE_MILLIS = 100;
 
-    /** Later versions imply stream filter expressions, token renewal and direct reply-to over AMQP 1.0. */
-    private static final String RABBITMQ_FEATURE_LEVEL = "4.0.0";
-
-    /** RabbitMQ's clients renew a token only with this version or a later one. */
-    private static final String RABBITMQ_TOKEN_RENEWAL_LEVEL = "4.1.0";
+    /** Enables property filters and token renewal. Later versions imply SQL filters and direct reply-to over AMQP 1.0. */
+    private static final String RABBITMQ_FEATURE_LEVEL = "4.1.0";
 
     /** Enough for an open frame that lists a cluster's nodes by their longest possible host names. */
     private static final int MIN_FRAME_FOR_SERVER_LIST = 4096;
@@ -336,9 +333,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
      * for other clients.
      */
     private Map<Symbol, Object> rabbitMqProperties(Open open) {
-        String version = login.user().external() == null ? RABBITMQ_FEATURE_LEVEL : RABBITMQ_TOKEN_RENEWAL_LEVEL;
         return isRabbitMqClient(open)
-                ? Map.of(Symbol.valueOf("version"), version, Symbol.valueOf("node"), options.containerId())
+                ? Map.of(Symbol.valueOf("version"), RABBITMQ_FEATURE_LEVEL, Symbol.valueOf("node"),
+                        options.containerId())
                 : Map.of();
     }
 

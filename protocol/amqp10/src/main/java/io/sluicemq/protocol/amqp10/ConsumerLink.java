@@ -429,6 +429,11 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         return maxMessageBytes > 0 ? new MessageSizeConstraint(maxMessageBytes) : null;
     }
 
+    @Override
+    public @Nullable BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
+        return null;
+    }
+
     /** Sends a frame of the first delivery; returns its size in bytes or {@link DeliveryFrameWriter#READING}. */
     private int sendFrame() {
         if (!current.isInProgress()) {

@@ -36,6 +36,7 @@ public record ClientError(Category category, String description) {
                     "invalid " + e.argument() + " for " + e.kind().label() + " '" + e.name() + "': " + e.reason());
             case BrokerError.UnknownExchangeType e ->
                 new ClientError(Category.INVALID_FIELD, "unknown exchange type '" + e.type() + "'");
+            case BrokerError.UnsupportedByStream e -> new ClientError(Category.NOT_ALLOWED, e.reason());
             case BrokerError.NotAllowed e -> new ClientError(Category.NOT_ALLOWED, e.reason());
             case BrokerError.AccessRefused e -> new ClientError(Category.UNAUTHORIZED_ACCESS, e.reason());
             case BrokerError.LoginRefused e -> new ClientError(Category.UNAUTHORIZED_ACCESS, e.reason());

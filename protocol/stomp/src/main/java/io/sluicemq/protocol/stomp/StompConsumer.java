@@ -4,8 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.ChunkedBody;
@@ -215,6 +217,11 @@ final class StompConsumer extends CreditedConsumer {
         return !memoryShort;
     }
 
+    @Override
+    public @Nullable BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
+        return null;
+    }
+
     private StringBuilder head(Delivery delivery, String id, StompHeader header, int length) {
         StompVersion version = connection.version();
         StringBuilder head = new StringBuilder(256).append("MESSAGE\n");
@@ -224,7 +231,11 @@ final class StompConsumer extends CreditedConsumer {
         version.appendHeader(head, "ack", version == StompVersion.V1_2 && options.mode() != AckMode.AUTO ? id : null);
         version.appendHeader(head, "redelivered", delivery.redelivered() ? "true" : null);
         version.appendHeader(head, "content-length", length < 0 ? null : Integer.toString(length));
-        header.headers().forEach((name, value) -> version.appendHeader(head, name, value));
+        boolean hasOffset = delivery.streamOffset() != Delivery.NO_OFFSET;
+        version.appendHeader(head, ConsumerSpec.STREAM_OFFSET,
+                hasOffset ? Long.toString(delivery.streamOffset()) : null);
+        header.headers().forEach((name, value) -> version.appendHeader(
+                head, name, hasOffset && name.equals(ConsumerSpec.STREAM_OFFSET) ? null : value));
         return head.append('\n');
     }
 

@@ -32,7 +32,8 @@ final class StompDestinations {
 
     /** RabbitMQ's headers that are arguments of a new queue. */
     private static final Set<String> NUMBER_ARGUMENTS = Set.of(
-            "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-delivery-limit");
+            "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-delivery-limit",
+            "x-stream-max-segment-size-bytes", "x-stream-filter-size-bytes");
     private static final Set<String> TEXT_ARGUMENTS = Set.of(
             "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow", "x-queue-type", "x-max-age");
 
@@ -133,8 +134,8 @@ final class StompDestinations {
         frame.headers().forEach((name, value) -> {
             if (NUMBER_ARGUMENTS.contains(name)) {
                 arguments.put(name, frame.number(0, name));
-            } else if (TEXT_ARGUMENTS.contains(name) || name.startsWith("x-stream-")) {
-                arguments.put(name, value); // the broker refuses those of streams by name
+            } else if (TEXT_ARGUMENTS.contains(name)) {
+                arguments.put(name, value);
             }
         });
         return arguments;

@@ -9,6 +9,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.topology.SubscriptionQueueName;
+import io.sluicemq.api.value.Timestamp;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import java.util.ArrayList;
@@ -17,6 +18,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +34,8 @@ final class StompSubscriptions {
 
     /** The estimated heap of a consumer in this module. */
     private static final int CONSUMER_BYTES = 4096;
+
+    private static final Pattern STREAM_POSITION = Pattern.compile("(offset|timestamp)=([0-9]{1,18})");
 
     private static final String[] DURABLE_NAME = {"durable-subscription-name", "durable-subscriber-name",
         "activemq.subscriptionName", "activemq.subcriptionName"};
@@ -116,9 +121,34 @@ final class StompSubscriptions {
             var spec = new ConsumerSpec(source.queue(), frame.required("id", "destination"), options.browser(),
                     source.exclusive(), false, 0, ConsumerSpec.CreditMode.LIMIT,
                     Math.clamp(priority, Integer.MIN_VALUE, Integer.MAX_VALUE), options.browser(), source.filter(),
-                    frame.isTrue("activemq.exclusive") ? Map.of(ConsumerSpec.SINGLE_ACTIVE, true) : Map.of());
+                    argumentsOf(frame));
             all.getLast().subscribe(spec, request.then(_ -> done.run()));
         });
+    }
+
+    private static Map<String, @Nullable Object> argumentsOf(StompFrame frame) {
+        Map<String, @Nullable Object> arguments = new HashMap<>(0);
+        if (frame.isTrue("activemq.exclusive")) {
+            arguments.put(ConsumerSpec.SINGLE_ACTIVE, true);
+        }
+        if (frame.header(ConsumerSpec.STREAM_OFFSET) instanceof String offset) {
+            arguments.put(ConsumerSpec.STREAM_OFFSET, streamOffset(offset));
+        }
+        if (frame.header(ConsumerSpec.STREAM_FILTER) instanceof String values) {
+            arguments.put(ConsumerSpec.STREAM_FILTER, List.of(values.split(",", -1)));
+            arguments.put(ConsumerSpec.STREAM_MATCH_UNFILTERED, frame.isTrue(ConsumerSpec.STREAM_MATCH_UNFILTERED));
+        }
+        return arguments;
+    }
+
+    /** RabbitMQ's syntax is {@code offset=5} or {@code timestamp=SECONDS}. The broker interprets any other text. */
+    private static Object streamOffset(String text) {
+        Matcher position = STREAM_POSITION.matcher(text);
+        if (!position.matches()) {
+            return text;
+        }
+        long number = Long.parseLong(position.group(2));
+        return position.group(1).equals("offset") ? number : new Timestamp(number);
     }
 
     private static StompConsumer.Options optionsOf(StompFrame frame) {

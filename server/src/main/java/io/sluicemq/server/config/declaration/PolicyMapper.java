@@ -7,6 +7,7 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.queue.options.StreamArguments;
 import io.sluicemq.broker.settings.AddressPolicy;
 import io.sluicemq.security.ResourceNamePattern;
 import java.nio.charset.StandardCharsets;
@@ -36,12 +37,14 @@ public final class PolicyMapper {
     private static final Set<String> LIMITS =
             Set.of("max-length", "max-length-bytes", "overflow", "message-ttl", "expires", "delivery-limit");
 
-    private static final Set<String> OTHERS = Set.of("dead-letter-strategy", "consumer-timeout");
+    private static final Set<String> OTHERS = Set.of("dead-letter-strategy", "consumer-timeout", "max-age");
 
     private static final Set<String> WITHOUT_EFFECT = Set.of(
             "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "target-group-size",
             "max-in-memory-length", "max-in-memory-bytes", "ha-mode", "ha-params", "ha-sync-mode", "ha-sync-batch-size",
-            "ha-promote-on-shutdown", "ha-promote-on-failure");
+            "ha-promote-on-shutdown", "ha-promote-on-failure", "stream-max-segment-size-bytes",
+            "stream-filter-size-bytes",
+            "initial-cluster-size");
 
     private PolicyMapper() {}
 
@@ -89,10 +92,14 @@ public final class PolicyMapper {
         // The exchange for a dead-letter routing key may come from the queue's own arguments.
         QueueSpec sample = new QueueSpec("", true, false, false, new HashMap<>(arguments))
                 .with("x-dead-letter-exchange", "");
-        BrokerError error = ArgumentValidator.QUEUE.check("", "", new HashMap<>(arguments));
+        BrokerError error = ArgumentValidator.QUEUE.check("", "", sample.with(QueueSpec.TYPE, "stream").arguments());
         try {
             QueueOptions.checkDeadLetterStrategy(sample, "");
             QueueOptions.parse(sample, "");
+            if (arguments.get(StreamArguments.MAX_AGE) instanceof Object age) {
+                QueueOptions.parse(new QueueSpec("", true, false, false,
+                        Map.of(QueueSpec.TYPE, "stream", StreamArguments.MAX_AGE, age)), "");
+            }
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             error = e.error();
         }

@@ -10,7 +10,6 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.DeliveryRecorder;
-import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
@@ -203,21 +202,6 @@ class QueuesTest {
                 .of(() -> quorum.queueDeclare(queue, false, false, false, table("x-queue-type", "quorum")));
         assertThat(transientQuorum.code()).isEqualTo(406);
         assertThat(transientQuorum.text()).contains("durable", queue);
-        assertThat(lab.queueExists(queue)).isFalse();
-    }
-
-    @Test
-    @Spec("RabbitMQ x-queue-type stream")
-    @DisabledOnRabbitMq("has streams")
-    void shouldRefuseStreamsClearly(InteropFixture lab) throws Exception {
-        String queue = lab.name("stream");
-        Channel channel = lab.channel();
-        AmqpCloseReason refusal =
-                AmqpCloseReason
-                        .of(() -> channel.queueDeclare(queue, true, false, false, table("x-queue-type", "stream")));
-        assertThat(refusal.connection()).isFalse();
-        assertThat(refusal.code()).isIn(406, 540);
-        assertThat(refusal.text()).contains("x-queue-type", "stream", queue);
         assertThat(lab.queueExists(queue)).isFalse();
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.codec;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.protocol.amqp10.message.EncodedValueValidator;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.message.TimestampFilters;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.ProtonBufferAllocator;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
@@ -14,6 +15,7 @@ import org.apache.qpid.protonj2.codec.EncoderState;
 import org.apache.qpid.protonj2.types.messaging.Section;
 import org.apache.qpid.protonj2.types.security.SaslPerformative;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Performative;
 
 /** Encodes and decodes performatives with the protonj2 codec. Not thread-safe. */
@@ -69,7 +71,11 @@ public final class PerformativeCodec {
         Object value;
         try {
             elements = validator.checkPerformative(bytes, body.getReadOffset(), body.getWriteOffset());
+            int start = body.getReadOffset();
             value = from.readObject(body, state);
+            if (value instanceof Attach attach) {
+                TimestampFilters.restore(attach, bytes, start);
+            }
         } catch (MalformedMessageException | RuntimeException e) {
             // The codec casts fields without checking types, so malformed input can cause any runtime exception.
             throw Amqp10Exception.connection(AmqpError.DECODE_ERROR, "cannot decode frame body: " + e.getMessage());

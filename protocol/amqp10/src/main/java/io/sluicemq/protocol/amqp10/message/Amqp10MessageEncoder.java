@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
@@ -24,6 +25,10 @@ public final class Amqp10MessageEncoder {
     /** An upper bound for the size of the header section. */
     static final int HEADER_BYTES = 32;
 
+    /** An upper bound for the growth by the offset of a stream. */
+    static final int STREAM_OFFSET_BYTES = 40;
+
+    private static final byte[] STREAM_OFFSET = Amqp10MessageParser.ascii(ConsumerSpec.STREAM_OFFSET);
     private static final long MAX_TTL = 0xFFFF_FFFFL;
     private static final byte[] NO_BYTES = {};
     private static final KeyFilter NOT_HISTORY = (head, key) -> !DeadLetterAnnotations.isHistoryKey(head, key);
@@ -51,7 +56,26 @@ public final class Amqp10MessageEncoder {
         } else {
             otherFormat(delivery, message, nowMillis);
         }
+        if (delivery.streamOffset() != Delivery.NO_OFFSET) {
+            rewriteHead((sections, out) -> addStreamOffset(sections, delivery.streamOffset(), out));
+        }
         return this;
+    }
+
+    /** Replaces an offset that the sender has copied from another stream. */
+    private static void addStreamOffset(byte[] sections, long offset, Amqp10ValueWriter out) {
+        int annotations = ForeignMessageCodec.skip(sections, 0, MessageSectionCode.HEADER);
+        int rest = ForeignMessageCodec.skip(sections, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
+        int map = out.copy(sections, 0, annotations).section(MessageSectionCode.MESSAGE_ANNOTATIONS)
+                .open(Amqp10TypeCode.MAP_32);
+        int kept = rest == annotations
+                ? 0
+                : copyEntries(sections, EncodedValueReader.end(sections, annotations + 1),
+                        (bytes, key) -> !Amqp10TypeCode.isText(EncodedValueReader.code(bytes, key))
+                                || !EncodedValueReader.isText(bytes, key, STREAM_OFFSET),
+                        out);
+        out.symbol(ConsumerSpec.STREAM_OFFSET).value(offset).close(map, kept + 2);
+        out.copy(sections, rest, sections.length);
     }
 
     /** Returns the array that holds most of the output: part of the message, or a copy made by its conversion. */

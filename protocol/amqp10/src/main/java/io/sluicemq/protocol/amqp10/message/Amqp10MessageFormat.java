@@ -103,6 +103,16 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     }
 
     @Override
+    public @Nullable String streamFilterValue(Message message) {
+        byte[] header = message.header();
+        int map = EncodedValueReader.findSection(header, MessageSectionCode.MESSAGE_ANNOTATIONS);
+        int at = map < 0 ? -1 : EncodedValueReader.mapValue(header, map, STREAM_FILTER_VALUE);
+        return at >= 0 && Amqp10TypeCode.isText(EncodedValueReader.code(header, at))
+                ? EncodedValueReader.text(header, at)
+                : null;
+    }
+
+    @Override
     public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
         byte[] header = message.header();
         return DeadLetterAnnotations.read(header,

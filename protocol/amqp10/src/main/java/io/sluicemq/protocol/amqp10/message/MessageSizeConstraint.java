@@ -13,7 +13,8 @@ public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint
         if (message.format() != Amqp10MessageFormat.INSTANCE) {
             return message.memoryBytes();
         }
-        long header = (long) Amqp10MessageEncoder.HEADER_BYTES + message.headerBytes();
+        long header = (long) Amqp10MessageEncoder.HEADER_BYTES + Amqp10MessageEncoder.STREAM_OFFSET_BYTES
+                + message.headerBytes();
         return header + message.bodyBytes() <= maxBytes && message.deaths().isEmpty() ? 0 : header;
     }
 

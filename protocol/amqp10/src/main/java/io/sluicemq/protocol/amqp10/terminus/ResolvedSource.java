@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param exclusive whether the link must be the only consumer
  * @param filter the selector, or null; null for subscriptions, whose queue applies it
  * @param dynamic the reference to a dynamic node of this connection, or null
+ * @param arguments the consumer's arguments, which select the part of a stream
  */
 public record ResolvedSource(
         String linkName,
@@ -25,7 +26,7 @@ public record ResolvedSource(
         boolean exclusive,
         @Nullable MessageFilter filter,
         QueueLifetime lifetime,
-        TemporaryDestination.@Nullable LinkRef dynamic) {
+        TemporaryDestination.@Nullable LinkRef dynamic, Map<String, @Nullable Object> arguments) {
 
     /** Determines whether the queue is deleted when the link ends. */
     public enum QueueLifetime {
@@ -55,6 +56,6 @@ public record ResolvedSource(
         return new ConsumerSpec(
                 queue, linkName, settled || browses, exclusive, noLocal, 0, ConsumerSpec.CreditMode.LIMIT, priority,
                 browses,
-                filter, Map.of());
+                filter, arguments);
     }
 }

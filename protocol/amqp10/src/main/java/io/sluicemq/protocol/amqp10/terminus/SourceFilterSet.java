@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param recognized the original entries of the recognized filters
  */
 record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nullable String bindingKey,
-        Map<Kind, Map.Entry<Symbol, Object>> recognized) {
+        Map<Kind, Map.Entry<Symbol, Object>> recognized, StreamFilters stream) {
 
     /** The supported filters, with the numeric and symbolic descriptors registered by Apache Qpid. */
     enum Kind {
@@ -61,8 +61,10 @@ record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nulla
         Map<Kind, Map.Entry<Symbol, Object>> recognized = new LinkedHashMap<>();
         MessageFilter selector = null;
         String bindingKey = null;
+        StreamFilters stream = new StreamFilters();
         for (Map.Entry<Symbol, Object> each : Objects.requireNonNullElse(filters, Map.<Symbol, Object>of())
                 .entrySet()) {
+            stream.add(each.getKey(), each.getValue());
             Kind kind = each.getValue() instanceof DescribedType described ? Kind.of(described.getDescriptor()) : null;
             if (kind == null || recognized.containsKey(kind)) {
                 continue;
@@ -80,7 +82,7 @@ record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nulla
             }
             recognized.put(kind, Map.entry(each.getKey(), each.getValue()));
         }
-        return new SourceFilterSet(selector, recognized.containsKey(Kind.NO_LOCAL), bindingKey, recognized);
+        return new SourceFilterSet(selector, recognized.containsKey(Kind.NO_LOCAL), bindingKey, recognized, stream);
     }
 
     private static String text(Symbol key, Object value) {
@@ -113,5 +115,13 @@ record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nulla
             }
         });
         return applied.isEmpty() ? null : applied;
+    }
+
+    /** Like {@link #applied}, for a source that is a queue. */
+    @Nullable
+    Map<Symbol, Object> appliedToQueue() {
+        Map<Symbol, Object> all = new LinkedHashMap<>(Objects.requireNonNullElse(applied(false), Map.of()));
+        all.putAll(stream.recognized);
+        return all.isEmpty() ? null : all;
     }
 }

@@ -169,15 +169,15 @@ public final class TerminusResolver {
         response.setExpiryPolicy(expiry(requested));
         response.setTimeout(LinkRetention.timeout(requested.getTimeout()));
         response.setDistributionMode(browses ? TopicSubscriptionResolver.COPY : MOVE);
-        response.setFilter(filters.applied(false));
+        response.setFilter(filters.appliedToQueue());
         DestinationKind kind = DestinationKind.of(requested.getCapabilities());
         if (kind.isQueue()) {
             response.setCapabilities(kind.capability());
         }
         OutcomeNegotiator.negotiate(requested, response);
         return new ResolvedSource(
-                linkName, queue, response, browses, filters.noLocal(), false, filters.selector(),
-                QueueLifetime.INDEPENDENT, null);
+                linkName, queue, response, browses, filters.noLocal(), false, filters.stream().and(filters.selector()),
+                QueueLifetime.INDEPENDENT, null, filters.stream().arguments);
     }
 
     private void dynamicSource(
@@ -216,7 +216,7 @@ public final class TerminusResolver {
     private static ResolvedSource withLink(ResolvedSource node, TemporaryDestination.LinkRef link) {
         return new ResolvedSource(
                 node.linkName(), node.queue(), node.response(), node.browses(), node.noLocal(), node.exclusive(),
-                node.filter(), node.lifetime(), link);
+                node.filter(), node.lifetime(), link, node.arguments());
     }
 
     /**

@@ -195,7 +195,8 @@ final class TopicSubscriptionResolver {
                 capabilities(DestinationKind.of(requested.getCapabilities()), request.info.shared(), request.global()));
         OutcomeNegotiator.negotiate(requested, response);
         boolean exclusive = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.NAMED;
-        return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null);
+        return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null,
+                Map.of());
     }
 
     private static Symbol @Nullable [] capabilities(DestinationKind kind, boolean shared, boolean global) {
@@ -255,7 +256,8 @@ final class TopicSubscriptionResolver {
         response.setFilter(filter.isEmpty() ? null : filter);
         response.setCapabilities(capabilities(DestinationKind.TOPIC, info.shared(), global));
         return new ResolvedSource(
-                linkName, queue.name(), response, false, false, !info.shared(), null, QueueLifetime.LOOKED_UP, null);
+                linkName, queue.name(), response, false, false, !info.shared(), null, QueueLifetime.LOOKED_UP, null,
+                Map.of());
     }
 
     // ---- cleanup

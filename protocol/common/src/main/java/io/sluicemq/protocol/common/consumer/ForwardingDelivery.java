@@ -35,6 +35,11 @@ public abstract class ForwardingDelivery implements Delivery {
     }
 
     @Override
+    public long streamOffset() {
+        return original.streamOffset();
+    }
+
+    @Override
     public boolean redelivered() {
         return original.redelivered();
     }

@@ -63,7 +63,13 @@ final class SelectorFields<H> {
         };
     }
 
-    private @Nullable Object applicationHeader(String name) {
+    @Nullable
+    Object standardProperty(Property property) {
+        return comparable(format.field(header, property));
+    }
+
+    @Nullable
+    Object applicationHeader(String name) {
         if (searches++ == MAX_SEARCHES) {
             decoded = format.allApplicationHeaders(header);
         }

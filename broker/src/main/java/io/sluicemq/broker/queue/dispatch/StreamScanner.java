@@ -1,0 +1,226 @@
+package io.sluicemq.broker.queue.dispatch;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.ConsumerCursor;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.options.StreamSubscription;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.stream.StreamBatch;
+import io.sluicemq.broker.queue.stream.StreamMessages;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.SequencedSet;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads a stream for its consumers. One read is in flight at a time. It has the size that the longest-waiting consumer
+ * can take, and is offered to every consumer whose cursor is in its range. No message is kept for later, so a consumer
+ * that lags uses no memory.
+ */
+@LoopOwned
+final class StreamScanner {
+    private static final Logger LOG = LoggerFactory.getLogger(StreamScanner.class);
+
+    private static final int MAX_BATCH = 1024;
+
+    /** After this much work for one read, the remaining consumers wait for another, so that the loop is not delayed. */
+    private static final int MAX_EXAMINED = 4096;
+
+    private final QueueState queue;
+    private final StreamMessages stream;
+    private final QueuePager pager;
+    private final Dispatcher dispatcher;
+    private final SequencedSet<QueueConsumer> waiting = new LinkedHashSet<>();
+    private final LogRateLimiter missLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private boolean reading;
+    private long missedMessages;
+
+    StreamScanner(QueueState queue, StreamMessages stream, QueuePager pager, Dispatcher dispatcher) {
+        this.queue = queue;
+        this.stream = stream;
+        this.pager = pager;
+        this.dispatcher = dispatcher;
+    }
+
+    long missedMessages() {
+        return missedMessages;
+    }
+
+    /** Sets the cursor of a new consumer. */
+    void add(QueueConsumer consumer) {
+        long offset = switch (requireNonNull(consumer.stream).start()) {
+            case StreamSubscription.Start.AtOffset start -> start.offset();
+            case StreamSubscription.Start.AtLast _ -> stream.nextOffset() - 1;
+            case StreamSubscription.Start.AtTime start when stream.endsBefore(start.epochMillis()) -> Long.MAX_VALUE;
+            case StreamSubscription.Start.AtTime start -> {
+                consumer.cursor().seekMillis = start.epochMillis();
+                yield 0;
+            }
+        };
+        consumer.cursor().advanceTo(0, Math.clamp(offset, stream.firstOffset(), stream.nextOffset()));
+    }
+
+    void remove(QueueConsumer consumer) {
+        stopWaiting(consumer);
+        queue.loop().execute(stream::trimCache);
+    }
+
+    /** Requests messages for a consumer that has capacity. */
+    void request(QueueConsumer consumer) {
+        ConsumerCursor cursor = consumer.cursor();
+        if (cursor.next(0) >= stream.readableEnd()) {
+            consumer.mayMatch = false;
+        } else if (!cursor.yielded) {
+            cursor.readLevel = 0;
+            waiting.add(consumer);
+            scheduleRead();
+        }
+    }
+
+    private void stopWaiting(QueueConsumer consumer) {
+        consumer.cursor().readLevel = -1;
+        waiting.remove(consumer);
+    }
+
+    /** The read starts at the end of the iteration, so that it covers the credit of a batch of acknowledgements. */
+    private void scheduleRead() {
+        if (!reading && !waiting.isEmpty()) {
+            reading = true;
+            queue.loop().atIterationEnd(this::read);
+        }
+    }
+
+    private void read() {
+        while (!waiting.isEmpty()) {
+            QueueConsumer first = waiting.getFirst();
+            if (pager.mayScan() && dispatcher.canTake(first)) {
+                ConsumerCursor cursor = first.cursor();
+                stream.read(cursor.next(0), cursor.seekMillis, batchSize(first),
+                        Math.min(pager.scanBytes(), first.windowLimitBytes() - first.unwrittenBytes()),
+                        batch -> onRead(first, batch));
+                return;
+            }
+            stopWaiting(first); // it is offered again when it has capacity, or after the back-off
+            first.returnUnusedCredit(queue.loop());
+        }
+        reading = false;
+    }
+
+    private static int batchSize(QueueConsumer consumer) {
+        return Math.clamp(Math.max(consumer.freeCredit(Message.OVERHEAD_BYTES), consumer.cursor().batch), 1, MAX_BATCH);
+    }
+
+    private void onRead(QueueConsumer first, StreamBatch batch) {
+        if (first.cursor().seekMillis != StreamMessages.ANY_TIME && batch.located()) {
+            first.cursor().seekMillis = StreamMessages.ANY_TIME;
+            first.cursor().advanceTo(0, batch.start());
+        }
+        List<QueueConsumer> served = new ArrayList<>();
+        dispatcher.whileDispatching(() -> {
+            int examined = 0;
+            for (QueueConsumer consumer : List.copyOf(waiting)) {
+                if (examined >= MAX_EXAMINED) {
+                    break;
+                } else if (!consumer.hasEnded() && (consumer == first || isInRange(consumer, batch))) {
+                    examined += 1 + offer(consumer, batch);
+                    stopWaiting(consumer);
+                    served.add(consumer);
+                }
+            }
+        });
+        reading = false;
+        resume(served);
+        scheduleRead();
+    }
+
+    private static boolean isInRange(QueueConsumer consumer, StreamBatch batch) {
+        long next = consumer.cursor().next(0);
+        return consumer.cursor().seekMillis == StreamMessages.ANY_TIME && next >= batch.start() && next < batch.next();
+    }
+
+    private void resume(List<QueueConsumer> consumers) {
+        consumers.forEach(dispatcher::offer);
+        dispatcher.onScanCompleted();
+        dispatcher.returnUnusedCredit(consumers);
+    }
+
+    /** Delivers the messages of a batch that the consumer wants and can take, and returns how many it has examined. */
+    private int offer(QueueConsumer consumer, StreamBatch batch) {
+        ConsumerCursor cursor = consumer.cursor();
+        if (!batch.located()) {
+            return 0;
+        }
+        skipRemoved(consumer, Math.min(batch.start(), stream.firstOffset()));
+        long deliveredBefore = consumer.delivered();
+        int examined = 0;
+        long covered = batch.start();
+        // A consumer on this loop may release a delivery at once, which moves its cursor back.
+        for (int i = 0; i < batch.messages().size() && cursor.next(0) >= covered; i++) {
+            cursor.skipTo(0, batch.offset(i)); // a quarantined message leaves a gap
+            if (cursor.next(0) == batch.offset(i) && tryExamine(consumer, batch.messages().get(i), batch.offset(i))) {
+                examined++;
+            }
+            covered = batch.offset(i) + 1;
+        }
+        if (cursor.next(0) >= covered) {
+            cursor.skipTo(0, batch.next());
+        }
+        // The credit tells how many messages are needed only if the filters exclude none.
+        cursor.batch = consumer.delivered() - deliveredBefore < examined ? 2 * examined : 1;
+        return examined;
+    }
+
+    private boolean tryExamine(QueueConsumer consumer, Message message, long offset) {
+        if (!dispatcher.canTake(consumer) || (message.chunks() != null && offset < stream.firstOffset())) {
+            return false; // retention may have released the body during the read
+        }
+        QueueEntry entry = new QueueEntry(queue, message, offset, QueueEntry.NEVER);
+        if (mustYield(consumer, consumer.matchCost(entry))) {
+            return false;
+        }
+        consumer.cursor().markScanned(0, offset);
+        if (consumer.matches(entry)) {
+            dispatcher.deliverFromStream(entry, consumer);
+        }
+        return true;
+    }
+
+    /** Pays for evaluating the consumer's filters, or returns true and continues on its next turn. */
+    private boolean mustYield(QueueConsumer consumer, long cost) {
+        ConsumerCursor cursor = consumer.cursor();
+        boolean paid = cost < SelectorScanner.MIN_COUNTED_COST || cost <= cursor.prepaidCost
+                || queue.services.matching().tryCharge(cost);
+        cursor.prepaidCost = 0;
+        if (!paid) {
+            cursor.yielded = true;
+            queue.services.matching().defer(cost, () -> {
+                cursor.prepaidCost = cost;
+                cursor.yielded = false;
+                resume(List.of(consumer));
+            });
+        }
+        return !paid;
+    }
+
+    private void skipRemoved(QueueConsumer consumer, long firstOffset) {
+        long missed = consumer.cursor().skipTo(0, firstOffset);
+        if (missed > 0) {
+            missedMessages += missed;
+            queue.services.counters().add(Counter.STREAM_MESSAGES_MISSED, missed);
+            LogEvent.STREAM_CONSUMER_OVERTAKEN.log(LOG, missLog, queue.loop().nanoTime(),
+                    "Retention overtook consumer '{}' of connection {} on {}: it missed {} messages and continues at offset {}",
+                    consumer.spec().tag(), consumer.client().toString(), queue.toString(), missed, firstOffset);
+        }
+    }
+}

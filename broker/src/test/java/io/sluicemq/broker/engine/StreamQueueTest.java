@@ -1,0 +1,305 @@
+package io.sluicemq.broker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules;
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Streams on a simulated disk. With segments of 64 KiB, a leaf of the index has eight entries. */
+class StreamQueueTest {
+    private JournaledTestBroker broker;
+    private TestClient client;
+
+    private void start(Map<String, Object> retention) {
+        use(JournaledTestBroker.open(
+                new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withCompaction(0.25, 1 << 30))
+                        .withMemory(1 << 20)));
+        Map<String, Object> arguments = new HashMap<>(retention);
+        arguments.put("x-queue-type", "stream");
+        client.declaresDurable("s", arguments);
+        client.declaresDurable("other", Map.of());
+    }
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        client = broker.connect(0);
+    }
+
+    /** Publishes transient messages whose texts are their expected offsets. */
+    private void fill(int from, int to) {
+        for (int first = from; first < to; first += 50) {
+            IntStream batch = IntStream.range(first, Math.min(to, first + 50));
+            client.does(() -> batch
+                    .forEach(i -> client.client.producers().publish(TestBroker.message("", "s", "" + i), null)));
+        }
+    }
+
+    private TestConsumer subscribe(Object offset, int prefetch, ConsumerSpec.CreditMode credit, boolean acknowledges) {
+        TestConsumer consumer = new TestConsumer(client) {
+            @Override
+            public BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
+                return null;
+            }
+        };
+        consumer.onDelivery = (to, delivery) -> {
+            to.port.written(delivery.windowBytes());
+            if (acknowledges) {
+                delivery.settle(Delivery.Outcome.ACCEPTED);
+            }
+        };
+        return client.subscribes(new ConsumerSpec("s", "tag", false, false, false, prefetch, credit, 0, false, null,
+                Map.of(ConsumerSpec.STREAM_OFFSET, offset)), consumer);
+    }
+
+    private TestConsumer read(Object offset) {
+        return subscribe(offset, 10, ConsumerSpec.CreditMode.NONE, true);
+    }
+
+    private TestConsumer stall(Object offset, int prefetch) {
+        return subscribe(offset, prefetch, ConsumerSpec.CreditMode.NONE, false);
+    }
+
+    private static List<String> entries(TestConsumer consumer) {
+        return consumer.deliveries.stream().map(each -> each.streamOffset() + "=" + TestBroker.text(each)).toList();
+    }
+
+    private static void assertRange(TestConsumer consumer, int from, int to) {
+        assertThat(entries(consumer)).isEqualTo(IntStream.range(from, to).mapToObj(i -> i + "=" + i).toList());
+    }
+
+    private void pass(long seconds) {
+        for (int i = 0; i < seconds; i++) {
+            broker.loops.passTime(TimeUnit.SECONDS.toNanos(1));
+            broker.settle();
+        }
+    }
+
+    @Test
+    void shouldSeekByOffsetAndTimeWithoutWritingTheIndex() {
+        start(Map.of());
+        fill(0, 333);
+        pass(10);
+        Instant time = Instant.ofEpochMilli(client.loop.currentTimeMillis());
+        fill(333, 900);
+        pass(10);
+        fill(900, 1000);
+        use(broker.stopAndReopen());
+        long writes = broker.counters().get(Counter.INDEX_BLOCK_WRITES);
+
+        assertRange(read("first"), 0, 1000);
+        assertRange(read(517), 517, 1000);
+        assertRange(read(time), 333, 1000);
+        assertRange(read("5s"), 900, 1000);
+        assertRange(read("last"), 999, 1000);
+        assertThat(broker.counters().get(Counter.INDEX_BLOCK_WRITES)).isEqualTo(writes);
+
+        List<TestConsumer> atEnd = List.of(read("next"), read(5000), read(time.plusSeconds(3600)));
+        fill(1000, 1002);
+        atEnd.forEach(each -> assertRange(each, 1000, 1002));
+    }
+
+    @Test
+    void shouldKeepOffsetsThatDifferFromTheOrderOfTheJournal() {
+        start(Map.of());
+        int home = broker.queue("s").loop().index();
+        TestClient remote = broker.connect(1 - home);
+        TestClient local = broker.connect(home);
+        TestConsumer before = read("first");
+        local.loop.execute(() -> local.client.producers().publish(TestBroker.message("", "s", "written second"), null));
+        remote.loop
+                .execute(() -> remote.client.producers().publish(TestBroker.message("", "s", "written first"), null));
+        remote.loop.runIteration();
+        broker.settle();
+        assertThat(entries(before)).containsExactly("0=written second", "1=written first");
+
+        use(broker.crashAndReopen());
+
+        assertThat(entries(read("first"))).isEqualTo(entries(before));
+    }
+
+    @Test
+    void shouldNumberAMessageThatHadNotReachedTheStreamAtACrash() {
+        start(Map.of());
+        fill(0, 3);
+        TestClient remote = broker.connect(1 - broker.queue("s").loop().index());
+        remote.loop.execute(() -> remote.client.producers().publish(TestBroker.message("", "s", "3"), null));
+        remote.loop.runIteration();
+        broker.workers.runAll();
+
+        use(broker.crashAndReopen());
+        fill(4, 6);
+        use(broker.crashAndReopen());
+
+        assertRange(read("first"), 0, 6);
+    }
+
+    @Test
+    void shouldNeitherDeliverNorEndADrainBeforeTheOffsetIsDurable() {
+        start(Map.of());
+        TestConsumer consumer = subscribe("first", 0, ConsumerSpec.CreditMode.LIMIT, true);
+        client.does(() -> consumer.port.limit(5));
+        broker.pauseDisk();
+        fill(0, 2);
+        var drained = client.<Void>asks(consumer.port::drain);
+        assertThat(broker.queue("s").stream().readableEnd()).isZero();
+        assertThat(drained.done).isFalse();
+
+        broker.resumeDisk();
+
+        assertThat(drained.done).isTrue();
+        assertRange(consumer, 0, 2);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"crash", "stop", "move"})
+    void shouldContinueTheOffsetsOfAnEmptiedStream(String event) {
+        start(Map.of("x-max-age", "10s"));
+        fill(0, 200);
+        pass(6);
+        fill(200, 300);
+        pass(6);
+        assertRange(read("first"), 200, 300);
+        pass(6);
+        assertThat(broker.retainedRecords() + broker.indexBlocks()).isZero();
+        client.closes();
+
+        use(switch (event) {
+            case "crash" -> broker.crashAndReopen();
+            case "stop" -> broker.stopAndReopen();
+            default -> broker.moveToNewBroker();
+        });
+
+        fill(300, 302);
+        assertRange(read("first"), 300, 302);
+    }
+
+    @Test
+    void shouldCountTheMessagesThatRetentionRemovedAheadOfAConsumer() {
+        start(Map.of("x-max-length-bytes", 300));
+        TestConsumer slow = stall("first", 1);
+        fill(0, 500);
+
+        slow.settles(0, Delivery.Outcome.ACCEPTED);
+
+        assertThat(entries(slow)).containsExactly("0=0", "400=400");
+        assertThat(broker.counters().get(Counter.STREAM_MESSAGES_MISSED)).isEqualTo(399);
+        use(broker.crashAndReopen());
+        assertRange(read(7), 400, 500);
+    }
+
+    @Test
+    void shouldKeepOffsetsThroughCompactionAndAMove() {
+        start(Map.of());
+        for (int i = 0; i < 400; i += 4) {
+            fill(i, i + 4);
+            client.publishes(JournaledTestBroker.persistent("other", "x".repeat(8000)));
+        }
+        TestConsumer paused = stall(100, 1);
+        broker.checkpoint();
+        client.<Long>asks(reply -> client.client.topology().purgeQueue("other", reply)).result();
+        broker.checkpoint();
+        pass(200);
+        assertThat(broker.log().segmentUsage()).hasSizeLessThan(6);
+
+        paused.settles(0, Delivery.Outcome.ACCEPTED);
+        assertRange(paused, 100, 102);
+        use(broker.crashAndReopen());
+        assertRange(read("first"), 0, 400);
+        client.closes();
+        use(broker.moveToNewBroker().crashAndReopen());
+        assertRange(read(250), 250, 400);
+    }
+
+    @Test
+    void shouldRepeatOnlyADeliveryThatNeverReachedTheClient() {
+        start(Map.of());
+        fill(0, 9);
+        TestConsumer consumer = stall("first", 3);
+
+        consumer.settles(0, Delivery.Outcome.REQUEUED);
+        consumer.settles(1, Delivery.Outcome.RELEASED);
+        consumer.settles(2, Delivery.Outcome.REJECTED);
+
+        assertThat(consumer.texts()).containsExactly("0", "1", "2", "3", "1", "4");
+        assertRange(read("first"), 0, 9);
+    }
+
+    @Test
+    void shouldUseNoMemoryForTheBacklogOfItsConsumers() {
+        start(Map.of());
+        fill(0, 5000);
+        long unread = broker.messageBytes();
+        IntStream.range(0, 50).forEach(i -> assertRange(stall(100 * i, 2), 100 * i, 100 * i + 2));
+
+        assertThat(unread).isLessThan(16 << 10);
+        assertThat(broker.messageBytes()).isEqualTo(unread + broker.queue("s").stream().cacheBytes());
+        assertThat(broker.queue("s").stream().exceedsCacheLimit()).isFalse();
+        client.closes();
+        assertThat(broker.messageBytes()).isEqualTo(unread);
+    }
+
+    @Test
+    void shouldNotHoldTheCapacityOfAnExchange() {
+        start(Map.of());
+        AddressRule limit = AddressRule.of("amq.fanout").with(AddressConfigKeys.MAX_SIZE_MESSAGES, 2L)
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK);
+        client.binds("amq.fanout", "s");
+        for (int i = 0; i < 6; i++) {
+            if (i % 3 == 0) {
+                use(broker.stopAndReopen(broker.setup.withAddressSettings(
+                        new AddressSettings(List.of(limit), SlowConsumerTopicRules.NONE, Map.of()))));
+            }
+            client.publishesConfirmed(TestBroker.message("amq.fanout", "", "" + i)).result();
+        }
+        assertRange(read("first"), 0, 6);
+    }
+
+    @Test
+    void shouldWaitAtACorruptBlockAndQuarantineACorruptMessage() throws IOException {
+        start(Map.of());
+        fill(0, 100);
+        IndexBlock block = broker.queue("s").persistence().storedIndexes().getFirst().references().getFirst();
+        flipByteOfRecord(block.position());
+        flipByteOfRecord(block.minPosition());
+        TestConsumer consumer = read("first");
+        assertRange(consumer, 0, (int) block.firstSequence());
+
+        flipByteOfRecord(block.position());
+        pass(6);
+
+        assertThat(entries(consumer)).isEqualTo(
+                IntStream.range(0, 100).filter(i -> i != block.firstSequence()).mapToObj(i -> i + "=" + i).toList());
+        assertThat(broker.counters().get(Counter.QUARANTINED)).isOne();
+    }
+
+    private void flipByteOfRecord(long position) throws IOException {
+        int offset = (int) (position % JournaledTestBroker.SMALL.segmentBytes());
+        String name = "%016x.log".formatted(position - offset);
+        try (DiskFile file = broker.disk.open(name)) {
+            file.write(ByteBuffer.wrap(new byte[] {(byte) ~broker.disk.content(name)[offset + 16]}), offset + 16L);
+            file.sync();
+        }
+    }
+}
