@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.server.ServeOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -69,6 +70,7 @@ final class AotCacheCommand implements Callable<Integer> {
         Path log = dir.resolve("log");
         ProcessBuilder builder = new ProcessBuilder(command(jar, temp, dir)).redirectError(log.toFile());
         builder.environment().keySet().removeIf(name -> name.startsWith("SLUICEMQ__")); // the real broker's settings
+        builder.environment().remove(ServeOptions.CONFIG_VARIABLE);
         Process process = builder.start();
         try (BufferedReader out = process.inputReader()) {
             String ready = out.readLine();

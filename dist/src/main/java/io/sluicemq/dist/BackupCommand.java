@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.server.BrokerFiles;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
@@ -22,16 +23,15 @@ import picocli.CommandLine.Spec;
             "A shard with partitions is copied as it was when its backup set started.",
             "Exit codes: 0 complete, 1 failed, corrupt or stale, 2 unusable source or target.",
             "",
-            "  sluicemq backup --data data backups/monday"
+            "  sluicemq backup backups/monday"
         })
 final class BackupCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data",
-            description = "Data directory (default: data).")
-    private Path data;
+    @Option(names = "--data", paramLabel = "DIR", description = LocalBroker.DATA_HELP)
+    private @Nullable Path data;
 
     @Option(names = "--users-file", paramLabel = "FILE",
             description = "Users file, if it is outside the data directory.")
@@ -50,7 +50,8 @@ final class BackupCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        return DataDirectoryBackup.run(
-                data, target, usersFile, allowStale, set, spec.commandLine().getOut(), spec.commandLine().getErr());
+        BrokerFiles files = LocalBroker.files(spec, null, data);
+        return DataDirectoryBackup.run(files.data(), target, usersFile == null ? files.usersFile() : usersFile,
+                allowStale, set, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 }

@@ -32,13 +32,14 @@ final class ConfigCommand extends CommandGroup {
             description = "Validate a configuration and report every error.",
             footer = {
                 "",
+                "Without a file, the command of the Debian package checks the configuration of the service.",
                 "Also reads certificate and key files. Does not open ports or modify the data directory.",
                 "Exit codes: 0 valid, 2 invalid (one line per error, with file, line and column).",
                 "",
                 "  sluicemq config check /etc/sluicemq.yaml"
             })
-    int check(@Mixin ConfigOptionsMixin selection) {
-        return ConfigInspector.check(selection.options(), out(), err());
+    int check(@Mixin ConfigOptionsMixin selection) throws InterruptedException {
+        return selection.inspect(options -> ConfigInspector.check(options, out(), err()));
     }
 
     @Command(
@@ -62,8 +63,8 @@ final class ConfigCommand extends CommandGroup {
                 "",
                 "  sluicemq config show-effective /etc/sluicemq.yaml"
             })
-    int showEffective(@Mixin ConfigOptionsMixin selection) {
-        return ConfigInspector.showEffective(selection.options(), out(), err());
+    int showEffective(@Mixin ConfigOptionsMixin selection) throws InterruptedException {
+        return selection.inspect(options -> ConfigInspector.showEffective(options, out(), err()));
     }
 
     @Command(

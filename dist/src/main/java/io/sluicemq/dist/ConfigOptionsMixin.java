@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import java.util.function.ToIntFunction;
 import io.sluicemq.server.ServeOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -14,7 +15,7 @@ import picocli.CommandLine.Spec;
 /** The configuration options shared by {@code serve} and {@code config}. */
 final class ConfigOptionsMixin {
 
-    @Option(names = "--config", paramLabel = "FILE", description = "YAML configuration file (default: none).")
+    @Option(names = "--config", paramLabel = "FILE", description = "YAML configuration file (default: SLUICEMQ_CONFIG).")
     private @Nullable Path config;
 
     @Parameters(arity = "0..1", paramLabel = "FILE", description = "The same as --config FILE.")
@@ -45,5 +46,12 @@ final class ConfigOptionsMixin {
             throw new ParameterException(command.commandLine(), "give either FILE or --config, not both");
         }
         return new ServeOptions(file == null ? config : file, data, host, port, ioThreads, set, System.getenv());
+    }
+
+    /** Inspects the selected configuration, which is by default that of the installed service. Returns the exit code. */
+    int inspect(ToIntFunction<ServeOptions> inspection) throws InterruptedException {
+        ServeOptions options = options();
+        InstalledService service = LocalBroker.readableService(command, options.config(), data);
+        return service == null ? inspection.applyAsInt(options) : service.repeat(command);
     }
 }

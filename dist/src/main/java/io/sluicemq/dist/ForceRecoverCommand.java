@@ -1,5 +1,7 @@
 package io.sluicemq.dist;
 
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 import io.sluicemq.server.data.DataDirectoryRecovery;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
@@ -18,21 +20,21 @@ import picocli.CommandLine.Spec;
             "Use it only if a majority is permanently lost: confirmed messages may be missing afterwards.",
             "Without --yes, describes the node's data and exits with 1.",
             "",
-            "  sluicemq cluster force-recover --data data --yes"
+            "  sluicemq cluster force-recover --yes"
         })
 final class ForceRecoverCommand implements Callable<Integer> {
     @Spec
     private CommandSpec spec;
 
-    @Option(names = "--data", paramLabel = "DIR", defaultValue = "data",
-            description = "Data directory (default: data).")
-    private Path data;
+    @Option(names = "--data", paramLabel = "DIR", description = LocalBroker.DATA_HELP)
+    private @Nullable Path data;
 
     @Option(names = "--yes", description = "Accept the possible loss of data.")
     private boolean confirmed;
 
     @Override
-    public Integer call() {
-        return DataDirectoryRecovery.run(data, confirmed, spec.commandLine().getOut(), spec.commandLine().getErr());
+    public Integer call() throws IOException {
+        return DataDirectoryRecovery.run(LocalBroker.dataToModify(spec, data),
+confirmed, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 }

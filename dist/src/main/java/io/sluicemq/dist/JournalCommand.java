@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import java.io.IOException;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.DataDirectoryInspector;
 import io.sluicemq.server.data.DataDirectoryRepair;
@@ -20,6 +21,7 @@ import picocli.CommandLine.TypeConversionException;
         footer = {
             "",
             "DIR is the broker's data directory or a directory of .log segment files.",
+            "The default is the data directory of the local broker.",
             "Only repair modifies it. A broker cannot start on it while the command runs.",
             "",
             "  sluicemq journal verify data",
@@ -41,9 +43,9 @@ final class JournalCommand extends CommandGroup {
                 "",
                 "  sluicemq journal verify data"
             })
-    int verify(@Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path dir) {
+    int verify(@Parameters(arity = "0..1", paramLabel = "DIR", description = "Data or segment directory.") @Nullable Path dir) {
         return DataDirectoryInspector.verify(
-                dir, spec.commandLine().getOut(), spec.commandLine().getErr());
+                LocalBroker.data(spec, dir), spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 
     @Command(
@@ -59,7 +61,7 @@ final class JournalCommand extends CommandGroup {
                 "  sluicemq journal dump data --from 0x4000000 --payload"
             })
     int dump(
-            @Parameters(paramLabel = "DIR", description = "Data or segment directory.") Path dir,
+            @Parameters(arity = "0..1", paramLabel = "DIR", description = "Data or segment directory.") @Nullable Path dir,
             @Option(
                     names = "--from",
                     paramLabel = "POSITION",
@@ -69,7 +71,7 @@ final class JournalCommand extends CommandGroup {
             @Option(names = "--payload",
                     description = "Also print each record's payload in hexadecimal.") boolean payload) {
         return DataDirectoryInspector.dump(
-                dir, from, payload, spec.commandLine().getOut(), spec.commandLine().getErr());
+                LocalBroker.data(spec, dir), from, payload, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 
     @Command(
@@ -85,15 +87,15 @@ final class JournalCommand extends CommandGroup {
                 "  sluicemq journal repair data"
             })
     int repair(
-            @Parameters(paramLabel = "DIR", description = "Data directory.") Path dir,
+            @Parameters(arity = "0..1", paramLabel = "DIR", description = "Data directory.") @Nullable Path dir,
             @Option(names = "--dry-run", description = "List the losses without changing anything.") boolean dryRun,
             @Option(
                     names = "--vhost",
                     paramLabel = "NAME",
                     description = "Virtual host for lost+found queues "
-                            + "(default: the only one in use, or /).") @Nullable String virtualHost) {
+                            + "(default: the only one in use, or /).") @Nullable String virtualHost) throws IOException {
         return DataDirectoryRepair.run(
-                dir, dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
+                LocalBroker.dataToModify(spec, dir), dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 
     /** Does not treat a leading zero as octal, because segment names are zero-padded. */

@@ -1,5 +1,7 @@
 package io.sluicemq.dist;
 
+import java.nio.file.Path;
+import io.sluicemq.cli.http.LocalBrokerLocator;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -60,7 +62,7 @@ import picocli.CommandLine.Spec;
             "",
             "'sluicemq COMMAND --help' lists the options of a command."
         })
-public final class Main implements Runnable {
+public final class Main implements Runnable, LocalBrokerLocator {
 
     private static final List<Section> SECTIONS = List.of(
             Section.of("Run a broker", "serve", "config", "reload", "import"),
@@ -163,6 +165,11 @@ public final class Main implements Runnable {
             case "version" -> new VersionCommand();
             default -> throw new IllegalArgumentException("unknown command " + name);
         };
+    }
+
+    @Override
+    public Path dataDirectory(CommandSpec command) {
+        return LocalBroker.data(command, null);
     }
 
     @Override

@@ -25,9 +25,8 @@ final class ToolLoader {
      */
     static Object load(String className) {
         try {
-            Path lib = Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().toURI()).getParent();
             List<URL> jars = new ArrayList<>();
-            try (DirectoryStream<Path> files = Files.newDirectoryStream(lib, "*.jar")) {
+            try (DirectoryStream<Path> files = Files.newDirectoryStream(libraryDirectory(), "*.jar")) {
                 for (Path file : files) {
                     jars.add(file.toUri().toURL());
                 }
@@ -35,8 +34,16 @@ final class ToolLoader {
             // The loader stays open, because the command loads classes until the process exits.
             ClassLoader loader = new URLClassLoader(jars.toArray(URL[]::new), Main.class.getClassLoader());
             return loader.loadClass(className).getConstructor().newInstance();
-        } catch (IOException | URISyntaxException | ReflectiveOperationException e) {
+        } catch (IOException | ReflectiveOperationException e) {
             throw new IllegalStateException("the installation is incomplete: cannot load " + className, e);
+        }
+    }
+
+    static Path libraryDirectory() {
+        try {
+            return Path.of(Main.class.getProtectionDomain().getCodeSource().getLocation().toURI()).resolveSibling("");
+        } catch (URISyntaxException e) {
+            throw new IllegalStateException("cannot locate the installation", e);
         }
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.server.BrokerFiles;
 import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -80,7 +81,7 @@ final class UserCommand extends CommandGroup {
         @Spec(Target.MIXEE)
         private CommandSpec spec;
 
-        @Option(names = "--data", paramLabel = "DIR", description = "The broker's data directory (default: data).")
+        @Option(names = "--data", paramLabel = "DIR", description = LocalBroker.DATA_HELP)
         private @Nullable Path data;
 
         @Option(names = "--config", paramLabel = "FILE",
@@ -93,9 +94,10 @@ final class UserCommand extends CommandGroup {
 
         int edit(ToIntFunction<UsersFileEditor> edit) {
             boolean group = spec.parent().userObject() instanceof GroupCommand;
-            UsersFileEditor editor = UsersFileEditor.of(group ? AccountKind.GROUP : AccountKind.USER,
-                    usersFile, config, data, spec.commandLine().getOut(), spec.commandLine().getErr());
-            return editor == null ? UsersFileEditor.EXIT_USAGE : edit.applyAsInt(editor);
+            BrokerFiles files = LocalBroker.files(spec, config, data);
+            return edit.applyAsInt(UsersFileEditor.of(group ? AccountKind.GROUP : AccountKind.USER,
+                    usersFile == null ? files.usersFile() : usersFile, files.data(),
+                    spec.commandLine().getOut(), spec.commandLine().getErr()));
         }
     }
 

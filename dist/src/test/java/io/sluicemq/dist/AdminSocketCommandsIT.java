@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.server.SluiceMQ;
@@ -51,6 +52,20 @@ class AdminSocketCommandsIT {
     }
 
     @Test
+    void shouldManageQueuesAndStreamLargeMessages() throws Exception {
+        String export = dir.resolve("export").toString();
+        Path body = Files.writeString(dir.resolve("body"), "0123456789\r\n".repeat(30_000));
+        for (List<String> command : List.of(List.of("declare", "queue", "a"), List.of("declare", "queue", "b"),
+                List.of("send", "a", "--file", body.toString()), List.of("export-messages", "a", export),
+                List.of("import-messages", "b", export), List.of("describe", "queue", "b"), List.of("top", "--once"))) {
+            assertThat(run(command.toArray(String[]::new))).as("%s: %s", command, err).isZero();
+        }
+
+        assertThat(InProcessCli.plain("receive", "b", "--user", "guest", "--data", dir.resolve("d").toString()).out())
+                .isEqualTo(Files.readString(body) + "\n");
+    }
+
+    @Test
     void shouldReload() throws Exception {
         Files.writeString(file, """
                 io-threads: 2
@@ -99,7 +114,7 @@ class AdminSocketCommandsIT {
     void shouldReportMissingBroker() {
         broker.stop();
 
-        assertThat(run("why")).isEqualTo(1);
+        assertThat(run("why")).isEqualTo(3);
 
         assertThat(err.toString())
                 .startsWith("sluicemq why: no broker is running: " + dir.resolve("d/admin.sock") + " not found");

@@ -106,21 +106,18 @@ class MainIT {
         assertThat(run("journal", "--help")).isZero();
         assertThat(out.toString()).contains("verify", "dump");
         assertThat(run("journal", "verify", "--help")).isZero();
-        assertThat(out.toString()).contains("Usage: sluicemq journal verify [-hV] DIR");
+        assertThat(out.toString()).contains("Usage: sluicemq journal verify [-hV] [DIR]");
         assertThat(run("journal", "dump", "--help")).isZero();
         assertThat(out.toString()).contains("--from=POSITION", "--payload");
     }
 
     @Test
-    void shouldRequireJournalSubcommandAndDirectory() {
+    void shouldRequireJournalSubcommand() {
         assertThat(run("journal")).isEqualTo(2);
-        assertThat(run("journal", "verify")).isEqualTo(2);
         assertThat(err.toString().lines())
                 .containsExactly(
                         "sluicemq journal: missing command: dump, repair or verify",
-                        "Run 'sluicemq journal --help' for the commands.",
-                        "sluicemq journal verify: DIR is missing",
-                        "Run 'sluicemq journal verify --help' for the options.");
+                        "Run 'sluicemq journal --help' for the commands.");
     }
 
     @Test

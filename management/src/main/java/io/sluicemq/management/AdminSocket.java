@@ -56,7 +56,15 @@ public final class AdminSocket implements AutoCloseable {
 
     /** Opens the socket with the default timeouts of the HTTP server. */
     public static AdminSocket open(Path directory, Supplier<HttpApi.Responder> api) throws IOException {
-        return open(directory, HttpOptions.of("localhost", 0), api);
+        return open(directory, 0, api);
+    }
+
+    /** @param maxRequestBytes the limit of the HTTP port, which applies to the socket if it exceeds the default */
+    public static AdminSocket open(Path directory, int maxRequestBytes, Supplier<HttpApi.Responder> api)
+            throws IOException {
+        HttpOptions defaults = HttpOptions.of("localhost", 0);
+        return open(directory, defaults.withLimits(
+                MAX_CONNECTIONS, MAX_CONNECTIONS, Math.max(maxRequestBytes, defaults.maxRequestBytes())), api);
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.sluicemq.management;
 
+import java.util.Map;
 import io.sluicemq.management.http.route.ShardRequests;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -28,10 +29,8 @@ import tools.jackson.databind.json.JsonMapper;
 public final class AdminSocketClient {
 
     /** Longer than the broker's own timeouts, whose errors are more specific. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(40);
+    private static final Duration TIMEOUT = Duration.ofSeconds(75);
 
-    private static final Pattern HEAD = Pattern.compile("HTTP/1\\.[01] (\\d{3}) .*?\r\n\r\n", Pattern.DOTALL);
-    private static final Pattern PARTIAL = Pattern.compile("\r\n" + ShardRequests.PARTIAL_HEADER + ": (.*)");
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     private AdminSocketClient() {}
@@ -61,30 +60,28 @@ public final class AdminSocketClient {
      */
     public static Response request(Path directory, String method, String target, @Nullable JsonNode body)
             throws AdminSocketUnreachableException {
-        Path file = directory.resolve(AdminSocket.FILE);
-        String content = body == null ? "" : JSON.writeValueAsString(body);
-        // With HTTP/1.0, the response is never chunked and ends with the connection.
-        String response = send(directory, file, method + " " + target + " HTTP/1.0\r\n"
-                + "Host: localhost\r\n"
-                + "Content-Type: application/json\r\n"
-                + "Content-Length: " + content.getBytes(StandardCharsets.UTF_8).length + "\r\n\r\n"
-                + content);
-        String incomplete = "incomplete response from admin socket " + file;
-        Matcher head = HEAD.matcher(response);
-        if (!head.lookingAt()) {
-            throw new AdminSocketUnreachableException(incomplete, null);
-        }
-        int status = Integer.parseInt(head.group(1));
-        try {
-            boolean empty = status != 200 && head.end() == response.length();
-            return new Response(status, JSON.readValue(empty ? "{}" : response.substring(head.end()), JsonNode.class),
-                    PARTIAL.matcher(head.group()).results().map(header -> header.group(1)).findFirst());
-        } catch (JacksonException e) {
-            throw new AdminSocketUnreachableException(incomplete, e);
+        byte[] content = body == null ? new byte[0] : JSON.writeValueAsBytes(body);
+        try (AdminSocketExchange exchange = open(directory, method, target, Map.of(), content)) {
+            byte[] response = exchange.readAllBytes();
+            boolean empty = exchange.status() != 200 && response.length == 0;
+            return new Response(exchange.status(),
+                    empty ? JSON.createObjectNode() : JSON.readValue(response, JsonNode.class),
+                    exchange.header(ShardRequests.PARTIAL_HEADER));
+        } catch (IOException | JacksonException e) {
+            throw new AdminSocketUnreachableException(
+                    "incomplete response from admin socket " + directory.resolve(AdminSocket.FILE), e);
         }
     }
 
-    private static String send(Path directory, Path file, String request) throws AdminSocketUnreachableException {
+    /**
+     * Like {@link #request}, but the caller reads the response body as it arrives, and closes it.
+     *
+     * @param headers additional headers, without line breaks
+     */
+    public static AdminSocketExchange open(
+            Path directory, String method, String target, Map<String, String> headers, byte[] body)
+            throws AdminSocketUnreachableException {
+        Path file = directory.resolve(AdminSocket.FILE);
         if (!Files.isDirectory(directory)) {
             throw new AdminSocketUnreachableException("data directory " + directory + " not found; set it with --data",
                     null);
@@ -92,25 +89,19 @@ public final class AdminSocketClient {
         if (Files.notExists(file)) {
             throw new AdminSocketUnreachableException("no broker is running: " + file + " not found", null);
         }
-        try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-            CompletableFuture<String> response = new CompletableFuture<>();
-            // Channel reads have no timeout; closing the channel aborts them.
-            Thread.ofVirtual().start(() -> {
-                try {
-                    response.complete(exchange(channel, file, request));
-                } catch (IOException | RuntimeException e) {
-                    response.completeExceptionally(e);
-                }
-            });
-            return response.get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-        } catch (TimeoutException e) {
-            throw new AdminSocketUnreachableException(
-                    "admin socket response timeout after " + TIMEOUT.toSeconds() + " s on " + file, e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new AdminSocketUnreachableException("interrupted while waiting for the broker's response", e);
-        } catch (ExecutionException e) {
-            throw unreachable(directory, file, Objects.requireNonNull(e.getCause()));
+        StringBuilder head = new StringBuilder(method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n"
+                + "Content-Type: application/json\r\nContent-Length: " + body.length + "\r\n");
+        headers.forEach((name, value) -> head.append(name).append(": ").append(value).append("\r\n"));
+        try {
+            AdminSocketExchange exchange =
+                    new AdminSocketExchange(SocketChannel.open(StandardProtocolFamily.UNIX), TIMEOUT);
+            try {
+                exchange.send(file, head + "\r\n", body);
+                return exchange;
+            } catch (IOException | RuntimeException e) {
+                exchange.close();
+                throw e;
+            }
         } catch (IOException e) {
             throw unreachable(directory, file, e);
         }
@@ -131,11 +122,5 @@ public final class AdminSocketClient {
             return "; change to a nearby directory and use a relative path";
         }
         return reason.contains("ermission") ? "; run this command as the user that runs the broker" : "";
-    }
-
-    private static String exchange(SocketChannel channel, Path file, String request) throws IOException {
-        channel.connect(UnixDomainSocketAddress.of(file));
-        Channels.newOutputStream(channel).write(request.getBytes(StandardCharsets.UTF_8));
-        return new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8);
     }
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.management;
 
+import java.io.EOFException;
+import java.util.Map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -234,6 +236,25 @@ class AdminSocketIT {
     private List<String> names() throws IOException {
         try (Stream<Path> files = Files.list(directory)) {
             return files.map(file -> file.getFileName().toString()).toList();
+        }
+    }
+
+    @Test
+    void shouldFailAStreamedBodyThatEndsEarly() throws Exception {
+        try (ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            server.bind(UnixDomainSocketAddress.of(directory.resolve(AdminSocket.FILE)));
+            FutureTask<AdminSocketExchange> opened =
+                    new FutureTask<>(() -> AdminSocketClient.open(directory, "GET", "/", Map.of(), new byte[0]));
+            Thread.ofVirtual().start(opened);
+            try (SocketChannel client = server.accept()) {
+                client.write(StandardCharsets.UTF_8.encode(
+                        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n2\r\nbc\r\n"));
+                client.shutdownOutput();
+                try (AdminSocketExchange body = opened.get()) {
+                    assertThat(body.readNBytes(3)).asString().isEqualTo("abc");
+                    assertThatThrownBy(body::read).isInstanceOf(EOFException.class);
+                }
+            }
         }
     }
 }

@@ -124,7 +124,8 @@ final class ManagementEndpoints {
             forwarder.start(() -> api(operations, server)::respondLocally);
         }
         try {
-            admin = AdminSocket.open(data, () -> api(operations, server)::respond);
+            admin = AdminSocket.open(data, started.config().http().maxRequestSize(),
+() -> api(operations, server)::respond);
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
                     "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",

@@ -103,10 +103,13 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
     /** Reads the configuration file and the files it refers to. */
     LoadedConfig read() throws ConfigException {
         List<ConfigProblem> problems = new ArrayList<>();
-        ConfigValues settings = file == null
+        return load(readFile(problems), problems);
+    }
+
+    ConfigValues readFile(List<ConfigProblem> problems) throws ConfigException {
+        return file == null
                 ? new ConfigValues(ServerConfigKeys.ROOT, location)
                 : YamlConfigReader.read(file, ServerConfigKeys.ROOT, problems);
-        return load(settings, problems);
     }
 
     /** Applies the overrides to settings that were read with {@code problems}, and validates the result. */

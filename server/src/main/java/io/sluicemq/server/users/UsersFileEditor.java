@@ -53,7 +53,6 @@ public final class UsersFileEditor {
 
     public static final String USERS_FILE_PATH = "/api/internal/users-file";
 
-    private static final Path DEFAULT_DATA = Path.of("data");
 
     private final AccountKind kind;
     private final UsersFile file;
@@ -73,31 +72,11 @@ public final class UsersFileEditor {
         this.err = err;
     }
 
-    /**
-     * Locates the users file. Each path may be null: explicit paths override {@code config}, which overrides the
-     * default {@code data/users.yaml}. Returns null, after printing to {@code err}, if the configuration is invalid.
-     */
-    public static @Nullable UsersFileEditor of(AccountKind kind, @Nullable Path usersFile, @Nullable Path config,
-            @Nullable Path data, PrintWriter out, PrintWriter err) {
-        Path dir = data;
-        Path found = usersFile;
-        if (config != null) {
-            try {
-                List<ConfigProblem> problems = new ArrayList<>();
-                ConfigValues settings = YamlConfigReader.read(config, ServerConfigKeys.ROOT, problems);
-                // The broker may get the node's name from its command line or environment.
-                problems.removeIf(problem -> problem.key().equals("cluster.node"));
-                ServerConfig read = ServerConfig.of(settings, problems);
-                dir = dir == null ? read.data() : dir;
-                found = found == null && read.usersFileRequired() ? read.usersFile() : found;
-            } catch (ConfigException e) {
-                e.report(err);
-                return null;
-            }
-        }
-        dir = dir == null ? DEFAULT_DATA : dir;
-        Path path = found == null ? dir.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : found;
-        return new UsersFileEditor(kind, new UsersFile(path), found != null, dir, out, err);
+    /** @param usersFile null if the users are in the data directory */
+    public static UsersFileEditor of(
+            AccountKind kind, @Nullable Path usersFile, Path data, PrintWriter out, PrintWriter err) {
+        Path path = usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile;
+        return new UsersFileEditor(kind, new UsersFile(path), usersFile != null, data, out, err);
     }
 
     /** Adds a new user with all permissions in {@code virtualHosts}. */

@@ -70,7 +70,7 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
     abstract int run(HttpApiClient api, Channel channel) throws IOException, InterruptedException;
 
     final int connectAndRun() {
-        return broker.run(api -> {
+        return broker.runWithMessagingLogin(api -> {
             AmqpEndpoint listener = amqp == null ? AmqpEndpoint.discover(api) : amqp;
             try (Connection connection = listener.connect(api.config(), "sluicemq " + spec.name())) {
                 return run(api, connection.createChannel());

@@ -24,7 +24,7 @@ final class BlockedRequestMonitor implements AutoCloseable {
 
     private static final long IDLE = 0;
 
-    private final HttpClientConfig config;
+    private final HttpApiClient client;
     private final Map<String, String> subject;
     private final PrintWriter err;
     private final long delayNanos;
@@ -37,8 +37,8 @@ final class BlockedRequestMonitor implements AutoCloseable {
      * @param queue the target queue; null when publishing to an exchange
      */
     BlockedRequestMonitor(
-            HttpClientConfig config, @Nullable String queue, PrintWriter err, Duration delay) {
-        this.config = config;
+            HttpApiClient client, @Nullable String queue, PrintWriter err, Duration delay) {
+        this.client = client;
         this.subject = queue == null ? Map.of() : Map.of("subject", queue);
         this.err = err;
         this.delayNanos = delay.toNanos();
@@ -77,7 +77,7 @@ final class BlockedRequestMonitor implements AutoCloseable {
     }
 
     private String fetchReason() {
-        try (HttpApiClient api = new HttpApiClient(config)) {
+        try (HttpApiClient api = client.duplicate()) {
             return BlockedProducerReport.blockedReason(
                     AddressReport.fromJson(api.get(HttpApiClient.path("why"), subject)), api.virtualHost(),
                     subject.get("subject"));

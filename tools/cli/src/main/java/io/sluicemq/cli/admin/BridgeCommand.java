@@ -36,38 +36,16 @@ public final class BridgeCommand extends CommandGroup {
         private String name;
 
         @Mixin
-        private AdminSocketOptions socket;
-
-        @Mixin
         private OutputFormatOption output;
 
         @Override
         public Integer call() {
-            return socket.isSelected(broker)
-                    ? socket.run(api -> release(api, virtualHostsOfLink(api)))
-                    : broker.run(api -> release(api, List.of(api.virtualHost())));
+            return broker.run(this::release);
         }
 
-        /** The admin socket has no default virtual host. */
-        private List<String> virtualHostsOfLink(HttpApiClient api) {
-            List<String> hosts = api.list(HttpApiClient.path("links"), Map.of("name", name), Long.MAX_VALUE).items()
-                    .stream()
-                    .filter(link -> link.path("name").asString().equals(name))
-                    .map(link -> link.path("vhost").asString())
-                    .distinct()
-                    .toList();
-            if (hosts.isEmpty()) {
-                throw new RequestFailedException(404, "no bridge or federation '" + name + "'");
-            }
-            return hosts;
-        }
-
-        private int release(HttpApiClient api, List<String> virtualHosts) {
-            long released = 0;
-            for (String host : virtualHosts) {
-                String path = HttpApiClient.path("links", host, name, "release");
-                released += api.post(path, JsonYamlCodec.object()).path("released").asLong();
-            }
+        private int release(HttpApiClient api) {
+            long released =
+                    api.post(api.pathInHost("links", name, "release"), JsonYamlCodec.object()).path("released").asLong();
             JsonNode response = JsonYamlCodec.object().put("released", released);
             String count = UnitFormat.count(released, "in-doubt message");
             output.print(response, () -> List.of("Released " + count + "."));

@@ -32,8 +32,6 @@ import tools.jackson.databind.JsonNode;
         },
         footer = {
             "",
-            "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
-            "",
             "  sluicemq cluster init",
             "  sluicemq cluster status"
         })
@@ -47,12 +45,9 @@ public final class ClusterCommand extends CommandGroup {
         @Mixin
         OutputFormatOption output;
 
-        @Mixin
-        private AdminSocketOptions socket;
-
         @Override
         public Integer call() {
-            return socket.runIfAvailable(broker, this::execute);
+            return broker.run(this::execute);
         }
 
         private int execute(HttpApiClient api) {

@@ -21,7 +21,7 @@ final class ConfirmationPrompt {
      * @throws RequestFailedException unless the user agrees
      */
     void require(HttpApiClient api, String action) {
-        require(action + " (" + api.config().url() + ", virtual host " + api.virtualHost() + ")");
+        require(action + " (" + api.location() + ", virtual host " + api.virtualHost() + ")");
     }
 
     /** Like {@link #require(HttpApiClient, String)}, for an action on the whole broker. */

@@ -105,9 +105,6 @@ public final class ListResourcesCommand extends BrokerCommand {
     @Mixin
     private WatchOption watch;
 
-    @Mixin
-    private AdminSocketOptions socket;
-
     @Override
     public Integer call() {
         requirePositive("--limit", limit);
@@ -120,15 +117,7 @@ public final class ListResourcesCommand extends BrokerCommand {
         if (internal && (name != null || !HAVE_INTERNAL.contains(kind))) {
             throw usageError("--internal applies to the lists of queues, subscriptions and addresses");
         }
-        if (!socket.isSelected(broker)) {
-            return broker.run(watch.repeat(this::get));
-        }
-        if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS && kind != ResourceKind.SHARDS)
-                || name != null) {
-            throw usageError("--data is supported only for listing addresses, links and shards");
-        }
-        allHosts = true;
-        return socket.run(watch.repeat(this::get));
+        return broker.run(watch.repeat(this::get));
     }
 
     private int get(HttpApiClient api) {

@@ -64,7 +64,7 @@ public abstract class MessageOperationCommand extends BrokerCommand {
         JsonNode status = shard.restrict(api).post(selection.path(api, action), request);
         String path = api.pathInHost("operations", status.path("id").asString());
         api.restrictTo(null); // the operation runs on the shard that was asked
-        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(spec, new HttpApiClient(api.config()), own -> {
+        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(spec, api.duplicate(), own -> {
             err().println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
             return 0;
         }));

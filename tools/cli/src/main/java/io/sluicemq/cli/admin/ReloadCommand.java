@@ -1,5 +1,8 @@
 package io.sluicemq.cli.admin;
 
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
@@ -17,8 +20,8 @@ import tools.jackson.databind.node.ObjectNode;
 /**
  * {@code sluicemq reload}: reloads the configuration file of a local broker.
  *
- * <p>Exit codes: 0 reloaded, 1 the broker is unreachable or has no file, or a declaration was not applied,
- * 2 usage error or invalid configuration.
+ * <p>Exit codes: 0 reloaded, 1 the broker has no file, or a declaration was not applied,
+ * 2 usage error or invalid configuration, 3 the broker is unreachable.
  */
 @Command(
         name = "reload",
@@ -27,24 +30,24 @@ import tools.jackson.databind.node.ObjectNode;
         footer = {
             "",
             "Address settings, users and links apply immediately; changes that need a restart are listed.",
-            "If the file is invalid, nothing is applied and the exit code is 2. --data defaults to ./data.",
+            "If the file is invalid, nothing is applied and the exit code is 2.",
             "",
-            "  sluicemq reload --data /var/lib/sluicemq"
+            "  sluicemq reload"
         })
 public final class ReloadCommand implements Callable<Integer> {
 
     @Spec
     private CommandSpec spec;
 
-    @Mixin
-    private AdminSocketOptions socket;
+    @Option(names = "--data", paramLabel = "DIR", description = "Data directory (default: that of the local broker).")
+    private @Nullable Path data;
 
     @Mixin
     private OutputFormatOption output;
 
     @Override
     public Integer call() {
-        return socket.run(api -> print(reload(api)));
+        return BrokerConnectionOptions.runOnAdminSocket(spec, data, api -> print(reload(api)));
     }
 
     /** Returns the result, or the {@code problems} of an invalid file. */

@@ -158,7 +158,7 @@ public final class SendCommand extends BrokerCommand {
         }
         ProgressReporter progress = new ProgressReporter(err());
         BlockedRequestMonitor monitor = new BlockedRequestMonitor(
-                api.config(), usesDefaultExchange() ? key : null, err(),
+                api, usesDefaultExchange() ? key : null, err(),
                 noticeDelay);
         long total = count * bodies.size();
         long sent = 0;

@@ -21,8 +21,6 @@ import tools.jackson.databind.JsonNode;
         },
         footer = {
             "",
-            "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
-            "",
             "  sluicemq shard status"
         })
 public final class ShardCommand extends CommandGroup {
@@ -36,12 +34,9 @@ public final class ShardCommand extends CommandGroup {
         @Mixin
         private OutputFormatOption output;
 
-        @Mixin
-        private AdminSocketOptions socket;
-
         @Override
         public Integer call() {
-            return socket.runIfAvailable(broker, api -> {
+            return broker.run(api -> {
                 JsonNode shards = api.get(ResourceKind.SHARDS.listPath());
                 output.print(shards, JsonColumn.table(shards, output.isWide(), ResourceKind.SHARDS.columns()));
                 return 0;
@@ -55,12 +50,9 @@ public final class ShardCommand extends CommandGroup {
         @Parameters(paramLabel = "SHARD", description = "A name from shards.members.")
         String shard;
 
-        @Mixin
-        private AdminSocketOptions socket;
-
         @Override
         public Integer call() {
-            return socket.runIfAvailable(broker, api -> execute(api, HttpApiClient.path("shards", shard, spec.name())));
+            return broker.run(api -> execute(api, HttpApiClient.path("shards", shard, spec.name())));
         }
 
         abstract int execute(HttpApiClient api, String path);
@@ -125,12 +117,9 @@ public final class ShardCommand extends CommandGroup {
         @Mixin
         private ConfirmationPrompt confirmation;
 
-        @Mixin
-        private AdminSocketOptions socket;
-
         @Override
         public Integer call() {
-            return socket.runIfAvailable(broker, api -> {
+            return broker.run(api -> {
                 confirmation.require("Replace the catalog with the newest copy of the connected shards");
                 api.post(HttpApiClient.path("shards", "recover"), JsonYamlCodec.object().put("force", force));
                 err().println("The catalog is recovered. Check 'sluicemq shard status'.");

@@ -53,9 +53,6 @@ abstract class ShardMoveCommand extends BrokerCommand {
     @Mixin
     private ConfirmationPrompt confirmation;
 
-    @Mixin
-    private AdminSocketOptions socket;
-
     abstract String path();
 
     /** Returns the body that starts the work, or null to only follow it. */
@@ -71,7 +68,7 @@ abstract class ShardMoveCommand extends BrokerCommand {
             throw new CommandLine.ParameterException(
                     spec.commandLine(), "--dry-run and --discard-non-persistent need a shard, and exclude --cancel");
         }
-        return socket.runIfAvailable(broker, api -> {
+        return broker.run(api -> {
             if (cancel) {
                 api.delete(path(), Map.of(), Map.of());
                 return report(0, "The " + spec.name() + " is cancelled.");

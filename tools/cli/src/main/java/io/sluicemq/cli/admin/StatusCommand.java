@@ -84,7 +84,7 @@ public final class StatusCommand extends BrokerCommand {
     private static ObjectNode json(HttpApiClient api, JsonNode overview, List<String> problems) {
         ObjectNode json = JsonYamlCodec.object()
                 .put("healthy", problems.isEmpty())
-                .put("url", api.config().url().toString())
+                .put("url", api.location())
                 .put("version", overview.path("product_version").asString(""));
         problems.forEach(json.putArray("problems")::add);
         json.put("uptime_ms", overview.path("uptime").asLong());
@@ -99,7 +99,7 @@ public final class StatusCommand extends BrokerCommand {
     private static List<String> lines(HttpApiClient api, JsonNode overview, List<String> problems) {
         List<String> lines = new ArrayList<>();
         JsonNode counters = overview.path("counters");
-        lines.add("SluiceMQ " + CellFormat.text("product_version").apply(overview) + " at " + api.config().url() + ": "
+        lines.add("SluiceMQ " + CellFormat.text("product_version").apply(overview) + " at " + api.location() + ": "
                 + (problems.isEmpty() ? "healthy" : "unhealthy"));
         problems.forEach(each -> lines.add("  " + each));
         if (overview.isEmpty()) {

@@ -68,7 +68,7 @@ final class TopCommandView {
     List<String> refresh(HttpApiClient api, int rows) {
         JsonNode overview = api.get(HttpApiClient.path("overview"));
         List<String> lines = new ArrayList<>();
-        lines.add(LocalTime.now().truncatedTo(ChronoUnit.SECONDS) + "  " + api.config().url() + "  "
+        lines.add(LocalTime.now().truncatedTo(ChronoUnit.SECONDS) + "  " + api.location() + "  "
                 + (ofQueues ? "queues" : "connections") + " by " + by + "  "
                 + UnitFormat.count(overview.path("object_totals").path("queues").asLong(), "queue") + ", "
                 + UnitFormat.count(overview.path("object_totals").path("connections").asLong(), "connection"));

@@ -24,7 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
 /**
  * {@code sluicemq why}: reports blocked producers, the limits that block them and the consumers involved.
  *
- * <p>Exit codes: 0 success, 1 request failed or admin socket unreachable, 2 usage error, 3 HTTP API unreachable.
+ * <p>Exit codes: 0 success, 1 request failed, 2 usage error, 3 broker unreachable.
  */
 @Command(
         name = "why",
@@ -32,7 +32,7 @@ import tools.jackson.databind.node.ObjectNode;
         footer = {
             "",
             "Without an argument, lists all blocked producers and full addresses. A memory or disk alarm is shown",
-            "first. Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
+            "first.",
             "",
             "  sluicemq why                          all blocked producers",
             "  sluicemq why --since 8h               past blocking episodes and their causes",
@@ -57,9 +57,6 @@ public final class WhyBlockedCommand extends BrokerCommand {
     private ShardOption shard;
 
     @Mixin
-    private AdminSocketOptions socket;
-
-    @Mixin
     private OutputFormatOption output;
 
     @Mixin
@@ -81,7 +78,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
             query.put("since", validDuration(since));
         }
         String path = since == null ? HttpApiClient.path("why") : HttpApiClient.path("why", "history");
-        return socket.runIfAvailable(broker, watch.repeat(api -> print(shard.restrict(api).get(path, query))));
+        return broker.run(watch.repeat(api -> print(shard.restrict(api).get(path, query))));
     }
 
     private String validDuration(String since) {

@@ -1,5 +1,6 @@
 package io.sluicemq.cli.http;
 
+import java.util.Set;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.Console;
 import java.io.PrintWriter;
@@ -26,7 +27,7 @@ public final class BrokerConnectionOptions {
     /** These options are identified by their {@code order} range. */
     private static final int FIRST_ORDER = 100;
 
-    private static final int OPTION_COUNT = 7;
+    private static final int OPTION_COUNT = 8;
 
     @Spec(Target.MIXEE)
     private CommandSpec spec;
@@ -59,14 +60,14 @@ public final class BrokerConnectionOptions {
             description = "Context name or file (default: SLUICEMQ_CONTEXT, or the current context).")
     private @Nullable Path context;
 
+    @Option(names = "--data", paramLabel = "DIR", order = FIRST_ORDER + 7,
+            description = "Use the admin socket in this data directory (default: that of the local broker, unless a"
+                    + " URL or login is set).")
+    private @Nullable Path data;
+
     /** Returns whether the option belongs to this mixin. */
     public static boolean includes(OptionSpec option) {
         return option.order() >= FIRST_ORDER && option.order() < FIRST_ORDER + OPTION_COUNT;
-    }
-
-    /** Returns whether the command line selects a broker. */
-    public boolean isSpecified() {
-        return url != null || context != null;
     }
 
     /** Returns the options that were given, by their keys in a context file. */
@@ -86,7 +87,19 @@ public final class BrokerConnectionOptions {
 
     /** Runs {@code work} with a client, reports any failure, and returns the exit code. */
     public int run(ToIntFunction<HttpApiClient> work) {
-        return run(spec, new HttpApiClient(config()), work);
+        return run(spec, connect(false), work);
+    }
+
+    /** Like {@link #run(ToIntFunction)}, for a command whose login is for a messaging listener. */
+    public int runWithMessagingLogin(ToIntFunction<HttpApiClient> work) {
+        return run(spec, connect(true), work);
+    }
+
+    /** Like {@link #run(ToIntFunction)}, for a command without these options. Null selects the local broker. */
+    public static int runOnAdminSocket(CommandSpec spec, @Nullable Path data, ToIntFunction<HttpApiClient> work) {
+        return run(spec, new HttpApiClient(data == null ? LocalBrokerLocator.locate(spec) : data, "/", () -> {
+            throw new IllegalStateException("the command has no login");
+        }), work);
     }
 
     /** Runs an action that has no output, and prints the line that it returns to standard error. */
@@ -116,11 +129,34 @@ public final class BrokerConnectionOptions {
         }
     }
 
+    private HttpApiClient connect(boolean messagingLogin) {
+        try {
+            Path directory = resolver().socketDirectory(
+                    arguments(), data, messagingLogin, () -> LocalBrokerLocator.locate(spec));
+            return directory == null
+                    ? new HttpApiClient(config())
+                    : new HttpApiClient(directory, resolver().virtualHost(arguments()), this::config);
+        } catch (InvalidClientConfigException e) {
+            throw new ParameterException(spec.commandLine(), e.getMessage());
+        }
+    }
+
+    private HttpClientConfigResolver resolver() {
+        // The URL and the context of another broker must not supply the host or the login for --data.
+        Set<String> hidden = data == null
+                ? Set.of()
+                : Set.of("SLUICEMQ_URL", "SLUICEMQ_CONTEXT", "XDG_CONFIG_HOME", "HOME");
+        return new HttpClientConfigResolver(
+                name -> hidden.contains(name) ? null : System.getenv(name), BrokerConnectionOptions::promptPassword);
+    }
+
+    private HttpClientConfigResolver.Arguments arguments() {
+        return new HttpClientConfigResolver.Arguments(url, user, passwordFile, virtualHost, context, ca, tokenFile);
+    }
+
     private HttpClientConfig config() {
         try {
-            return new HttpClientConfigResolver(System::getenv, BrokerConnectionOptions::promptPassword)
-                    .resolve(new HttpClientConfigResolver.Arguments(
-                            url, user, passwordFile, virtualHost, context, ca, tokenFile));
+            return resolver().resolve(arguments());
         } catch (InvalidClientConfigException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage());
         }

@@ -59,7 +59,7 @@ final class CliConfigFile {
     }
 
     /** Protects files that may contain a password. Does nothing without POSIX permissions. */
-    static void requireOwnerOnly(Path file) throws InvalidClientConfigException {
+    private static void requireOwnerOnly(Path file) throws InvalidClientConfigException {
         try {
             if (!Files.getFileStore(file).supportsFileAttributeView("posix")) {
                 return;

@@ -1,5 +1,8 @@
 package io.sluicemq.cli.http;
 
+import java.util.function.Supplier;
+import io.sluicemq.management.AdminSocket;
+import io.sluicemq.management.AdminSocketExchange;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
@@ -41,7 +44,7 @@ import tools.jackson.databind.JsonNode;
 
 /**
  * A blocking client for the HTTP API, over TCP or the admin socket. Requests throw {@link RequestFailedException} on an
- * error response and {@link BrokerUnreachableException} if a URL cannot be reached. Not thread-safe.
+ * error response and {@link BrokerUnreachableException} if the broker cannot be reached. Not thread-safe.
  */
 public final class HttpApiClient implements AutoCloseable {
 
@@ -53,25 +56,33 @@ public final class HttpApiClient implements AutoCloseable {
 
     private static final int MAX_PAGE_SIZE = 500;
 
-    /** The data directory with the admin socket, in which case the other fields are null. Null for a URL. */
+    /** The data directory with the admin socket, in which case {@link #client} is null. Null for a URL. */
     private final @Nullable Path data;
 
-    private final @Nullable HttpClientConfig config;
+    private final String virtualHost;
+    private final Supplier<HttpClientConfig> login;
+    private @Nullable HttpClientConfig config;
     private final @Nullable HttpClient client;
 
     private final Set<String> partial = new LinkedHashSet<>();
     private @Nullable String shard;
 
-    /** Creates a client for the admin socket, which has no login and no default virtual host. */
-    public HttpApiClient(Path data) {
+    /**
+     * Creates a client for the admin socket.
+     *
+     * @param login called only if the command also connects to a messaging listener, because it may prompt
+     */
+    HttpApiClient(Path data, String virtualHost, Supplier<HttpClientConfig> login) {
         this.data = data;
-        this.config = null;
+        this.virtualHost = virtualHost;
+        this.login = login;
         this.client = null;
     }
 
     public HttpApiClient(HttpClientConfig config) {
         this.data = null;
-        this.config = config;
+        this.virtualHost = config.virtualHost();
+        this.login = () -> config;
         HttpClient.Builder builder = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
                 .followRedirects(HttpClient.Redirect.NEVER) // a redirect could leak the password
@@ -97,12 +108,26 @@ public final class HttpApiClient implements AutoCloseable {
                         + PercentEncoding.encode(shard);
     }
 
+    /** Returns a client for another thread. */
+    public HttpApiClient duplicate() {
+        return data == null ? new HttpApiClient(login.get()) : new HttpApiClient(data, virtualHost, login);
+    }
+
+    /** Returns the URL, or the path of the admin socket. */
+    public String location() {
+        return (data == null ? config().url() : data.resolve(AdminSocket.FILE)).toString();
+    }
+
+    /** Returns the login. With the admin socket, its URL is the default one, which names the local host. */
     public HttpClientConfig config() {
-        return Objects.requireNonNull(config, "the admin socket has no URL or login");
+        if (config == null) {
+            config = login.get();
+        }
+        return config;
     }
 
     public String virtualHost() {
-        return config().virtualHost();
+        return virtualHost;
     }
 
     /** Builds a path under {@code /api}, percent-encoding each segment. */
@@ -141,10 +166,11 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Returns the JSON body of a health check with status 200 or 503; otherwise empty. */
     public Optional<JsonNode> health(String path) {
-        HttpResponse<byte[]> response = exchange(request("GET", path, null, Map.of()));
+        Reply reply = exchange("GET", path, null, Map.of());
+        byte[] body = readAll(reply);
         try {
-            return response.statusCode() == 200 || response.statusCode() == 503
-                    ? Optional.of(JsonYamlCodec.read(response.body()))
+            return reply.status() == 200 || reply.status() == 503
+                    ? Optional.of(JsonYamlCodec.read(body))
                     : Optional.empty();
         } catch (JacksonException e) {
             return Optional.empty();
@@ -162,8 +188,7 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Posts JSON Lines, and returns the response even if it is an error. */
     public JsonNode postLines(String path, byte[] lines) {
-        return parse(exchange(HttpRequest.newBuilder(request("POST", path, JsonYamlCodec.object(), Map.of()),
-                (_, _) -> true).POST(BodyPublishers.ofByteArray(lines)).build())).json();
+        return parse(exchange("POST", path, lines, Map.of())).json();
     }
 
     public interface ResponseReader<T> {
@@ -172,11 +197,10 @@ public final class HttpApiClient implements AutoCloseable {
 
     /** Sends a GET, or a POST if there is a body, and reads the response as it arrives. */
     public <T> T read(String path, @Nullable JsonNode body, ResponseReader<T> reader) {
-        HttpResponse<InputStream> response =
-                exchange(request(body == null ? "GET" : "POST", path, body, Map.of()), BodyHandlers.ofInputStream());
-        try (InputStream in = response.body()) {
-            if (response.statusCode() != 200) {
-                requireSuccess(parse(response.statusCode(), in.readAllBytes()));
+        Reply reply = exchange(body == null ? "GET" : "POST", path, bytes(body), Map.of());
+        try (InputStream in = reply.body()) {
+            if (reply.status() != 200) {
+                requireSuccess(parse(reply));
             }
             return reader.read(in);
         } catch (IOException e) {
@@ -226,9 +250,11 @@ public final class HttpApiClient implements AutoCloseable {
     public record ListResult(List<JsonNode> items, long total) {}
 
     private Response call(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
-        return requireSuccess(data == null
-                ? parse(exchange(request(method, path, body, headers)))
-                : callAdminSocket(data, method, path, body, headers));
+        return requireSuccess(parse(exchange(method, path, bytes(body), headers)));
+    }
+
+    private static byte @Nullable [] bytes(@Nullable JsonNode body) {
+        return body == null ? null : JsonYamlCodec.bytes(body);
     }
 
     private Response requireSuccess(Response response) {
@@ -239,27 +265,45 @@ public final class HttpApiClient implements AutoCloseable {
             case 401 -> config().user().isEmpty()
                     ? "the broker at " + config().url() + " refused the access token; its log has the reason"
                     : "authentication failed for user '" + config().user() + "' at " + config().url() + " (" + response
-                            .reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
+                            .reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file),"
+ + " or run the command on the broker's host as root or as the broker's user";
             case 403 -> "permission denied: " + response.reason();
             default -> response.reason();
         });
     }
 
-    private Response callAdminSocket(
-            Path data, String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
-        if (!headers.isEmpty()) {
-            throw new IllegalArgumentException("the admin socket's client sends no additional headers");
+    /** A response whose body the caller must close. */
+    private record Reply(int status, Optional<String> partial, InputStream body) {}
+
+    private Reply exchange(String method, String path, byte @Nullable [] body, Map<String, String> headers) {
+        Reply reply = data == null
+                ? send(request(method, path, body, headers))
+                : sendToAdminSocket(data, method, path, body == null ? new byte[0] : body, headers);
+        if (reply.status() != 503) { // whose reason names the shards
+            reply.partial().ifPresent(partial::add);
         }
+        return reply;
+    }
+
+    private Reply sendToAdminSocket(Path data, String method, String path, byte[] body, Map<String, String> headers) {
         try {
-            Response response = AdminSocketClient.request(data, method, target(path), body);
-            response.partial().filter(_ -> response.status() != 503).ifPresent(partial::add);
-            return response;
+            AdminSocketExchange exchange = AdminSocketClient.open(data, method, target(path), headers, body);
+            return new Reply(exchange.status(), exchange.header(ShardRequests.PARTIAL_HEADER), exchange);
         } catch (AdminSocketUnreachableException e) {
-            throw new RequestFailedException(503, String.valueOf(e.getMessage()));
+            throw new BrokerUnreachableException(String.valueOf(e.getMessage()), List.of());
         }
     }
 
-    private HttpRequest request(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
+    private byte[] readAll(Reply reply) {
+        try (InputStream in = reply.body()) {
+            return in.readAllBytes();
+        } catch (IOException e) {
+            throw new BrokerUnreachableException(
+                    "incomplete response from the broker at " + location() + ": " + e.getMessage(), List.of());
+        }
+    }
+
+    private HttpRequest request(String method, String path, byte @Nullable [] body, Map<String, String> headers) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config().url() + target(path)))
                 .timeout(RESPONSE_TIMEOUT)
                 .header("Authorization", config().authorization())
@@ -268,26 +312,22 @@ public final class HttpApiClient implements AutoCloseable {
             request.method(method, BodyPublishers.noBody());
         } else {
             request.header("Content-Type", "application/json")
-                    .method(method, BodyPublishers.ofByteArray(JsonYamlCodec.bytes(body)));
+                    .method(method, BodyPublishers.ofByteArray(body));
         }
         headers.forEach(request::header);
         return request.build();
     }
 
-    private HttpResponse<byte[]> exchange(HttpRequest request) {
-        return exchange(request, BodyHandlers.ofByteArray());
-    }
-
-    private <T> HttpResponse<T> exchange(HttpRequest request, HttpResponse.BodyHandler<T> handler) {
+    private Reply send(HttpRequest request) {
         try {
-            HttpResponse<T> response = Objects.requireNonNull(client).send(request, handler);
+            HttpResponse<InputStream> response =
+                    Objects.requireNonNull(client).send(request, BodyHandlers.ofInputStream());
             if (response.statusCode() == UPGRADE_REQUIRED) {
+                response.body().close();
                 throw new IOException("the port is a messaging listener, which accepts only a WebSocket");
             }
-            if (response.statusCode() != 503) { // whose reason names the shards
-                response.headers().firstValue(ShardRequests.PARTIAL_HEADER).ifPresent(partial::add);
-            }
-            return response;
+            return new Reply(response.statusCode(), response.headers().firstValue(ShardRequests.PARTIAL_HEADER),
+                    response.body());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new BrokerUnreachableException("interrupted during a request to " + config().url(), List.of());
@@ -350,11 +390,9 @@ public final class HttpApiClient implements AutoCloseable {
         return scheme + url.substring(url.indexOf(':'));
     }
 
-    private Response parse(HttpResponse<byte[]> response) {
-        return parse(response.statusCode(), response.body());
-    }
-
-    private Response parse(int status, byte[] body) {
+    private Response parse(Reply reply) {
+        int status = reply.status();
+        byte[] body = readAll(reply);
         if (status == 204 || body.length == 0 && status < 300) {
             return new Response(status, JsonYamlCodec.object(), Optional.empty());
         }
@@ -362,7 +400,7 @@ public final class HttpApiClient implements AutoCloseable {
             return new Response(status, JsonYamlCodec.read(body), Optional.empty());
         } catch (JacksonException e) {
             throw new RequestFailedException(status,
-                    "the server at " + config().url() + " is not SluiceMQ: HTTP " + status
+                    "the server at " + location() + " is not SluiceMQ: HTTP " + status
                             + " response is not JSON");
         }
     }

@@ -1,5 +1,8 @@
 package io.sluicemq.cli.http;
 
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import io.sluicemq.management.AdminSocket;
 import io.sluicemq.base.option.HostPort;
 import java.io.IOException;
 import java.net.URI;
@@ -30,15 +33,62 @@ record HttpClientConfigResolver(
             @Nullable String url, @Nullable String user, @Nullable Path passwordFile, @Nullable String virtualHost,
             @Nullable Path context, @Nullable Path ca, @Nullable Path tokenFile) {}
 
+    /**
+     * Returns the data directory whose admin socket the command uses, or null for HTTP.
+     *
+     * @param data the value of {@code --data}
+     * @param messagingLogin whether the login is for a messaging listener, and therefore does not select HTTP
+     * @param local the data directory of the broker on this host
+     */
+    @Nullable Path socketDirectory(Arguments args, @Nullable Path data, boolean messagingLogin, Supplier<Path> local)
+            throws InvalidClientConfigException {
+        boolean httpOption = args.url() != null || args.context() != null || !messagingLogin
+                && (args.user() != null || args.passwordFile() != null || args.tokenFile() != null);
+        if (data != null && httpOption) {
+            throw new InvalidClientConfigException("--data cannot be combined with --url, --context or a login");
+        }
+        if (data != null || httpOption) {
+            return data;
+        }
+        Map<String, String> context = context(args);
+        if (isAnySet("SLUICEMQ_URL") || context.containsKey("url") || context.containsKey("user")) {
+            return null;
+        }
+        // In a container, the login variables describe the first user, whose password may have changed since.
+        if (isAnySet("SLUICEMQ__DATA", "SLUICEMQ_CONFIG")) {
+            return local.get();
+        }
+        if (!messagingLogin && isAnySet("SLUICEMQ_USER", "SLUICEMQ_USER_FILE", "SLUICEMQ_TOKEN")) {
+            return null;
+        }
+        Path directory = local.get();
+        return Files.isWritable(directory.resolve(AdminSocket.FILE)) ? directory : null;
+    }
+
+    private boolean isAnySet(String... variables) {
+        return Stream.of(variables).map(environment).anyMatch(value -> value != null && !value.isEmpty());
+    }
+
+    /** Returns a variable's value, or else the first line of the file that {@code NAME_FILE} names. */
+    private @Nullable String variableOrFile(String name) throws InvalidClientConfigException {
+        return !isAnySet(name) && environment.apply(name + "_FILE") instanceof String file && !file.isEmpty()
+                ? read(Path.of(file))
+                : environment.apply(name);
+    }
+
+    String virtualHost(Arguments args) throws InvalidClientConfigException {
+        return first(args.virtualHost(), environment.apply("SLUICEMQ_VHOST"), context(args).get("vhost"), "/");
+    }
+
     HttpClientConfig resolve(Arguments args) throws InvalidClientConfigException {
         Map<String, String> context = context(args);
         URI url = url(first(args.url(), environment.apply("SLUICEMQ_URL"), context.get("url"), DEFAULT_URL));
-        String user = first(args.user(), environment.apply("SLUICEMQ_USER"), context.get("user"), GUEST);
+        String user = first(args.user(), variableOrFile("SLUICEMQ_USER"), context.get("user"), GUEST);
         if (user.indexOf(':') >= 0) {
             throw new InvalidClientConfigException(
                     "user name '" + user + "' contains a colon, which HTTP Basic does not allow");
         }
-        String host = first(args.virtualHost(), environment.apply("SLUICEMQ_VHOST"), context.get("vhost"), "/");
+        String host = virtualHost(args);
         SSLContext trust = trust(args, context);
         String token = token(args);
         if (token != null) {
@@ -120,7 +170,7 @@ record HttpClientConfigResolver(
         if (args.passwordFile() != null) {
             return read(args.passwordFile());
         }
-        String fromEnvironment = environment.apply("SLUICEMQ_PASSWORD");
+        String fromEnvironment = variableOrFile("SLUICEMQ_PASSWORD");
         if (fromEnvironment != null) {
             return fromEnvironment;
         }
@@ -146,10 +196,10 @@ record HttpClientConfigResolver(
                         + " or run in a terminal to be prompted");
     }
 
+    /** Any file mode is accepted, because container platforms mount secrets with 0444 or 0644. */
     private static String read(Path file) throws InvalidClientConfigException {
-        CliConfigFile.requireOwnerOnly(file);
         try {
-            return Files.readString(file).stripTrailing();
+            return Files.readString(file).lines().findFirst().orElse("");
         } catch (IOException e) {
             throw InvalidClientConfigException.unreadable(file, e);
         }

@@ -196,7 +196,7 @@ class AdminCommandsIT {
                         new LimitsView("page", 1 << 20, 5, 1 << 30),
                         2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of(), 0));
 
-        assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
+        assertThat(run(new ListResourcesCommand(), "addresses", "-A")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "VHOST  ADDRESS  KIND     BYTES    LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REFUSED",
@@ -264,7 +264,7 @@ class AdminCommandsIT {
                         new LimitsView("drop", 20 << 20, 1000, -1),
                         10 << 20, 1000, 10 << 20, 0, 0, 12, 0, List.of(), List.of(), 0));
 
-        assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
+        assertThat(run(new ListResourcesCommand(), "addresses", "-A")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
                 "VHOST   ADDRESS    KIND         BYTES     LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REFUSED",
@@ -276,7 +276,7 @@ class AdminCommandsIT {
     void shouldReportNoAddresses() {
         respond();
 
-        assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
+        assertThat(run(new ListResourcesCommand(), "addresses", "-A")).isZero();
 
         assertThat(err.toString().lines()).containsExactly("No addresses found.");
     }
@@ -314,8 +314,8 @@ class AdminCommandsIT {
         response = ApiResponse.error(409, "conflict", "this broker was started without a configuration file");
         assertThat(run(new ReloadCommand())).isEqualTo(1);
         socket.close();
-        assertThat(run(new WhyBlockedCommand())).isEqualTo(1);
-        assertThat(execute(new WhyBlockedCommand(), "--data", directory + "/none")).isEqualTo(1);
+        assertThat(run(new WhyBlockedCommand())).isEqualTo(3);
+        assertThat(execute(new WhyBlockedCommand(), "--data", directory + "/none")).isEqualTo(3);
 
         assertThat(err.toString().lines()).containsExactly(
                 "reload: this broker was started without a configuration file",
@@ -329,7 +329,7 @@ class AdminCommandsIT {
         assertThat(run(new WhyBlockedCommand(), "a", "b")).isEqualTo(2);
         assertThat(run(new WhyBlockedCommand(), "-o", "xml")).isEqualTo(2);
         assertThat(run(new ListResourcesCommand(), "addresses", "--all")).isEqualTo(2);
-        assertThat(run(new ListResourcesCommand(), "queues")).isEqualTo(2);
+        assertThat(run(new ListResourcesCommand(), "queues", "--user", "ann")).isEqualTo(2);
         assertThat(requests).isEmpty();
     }
 

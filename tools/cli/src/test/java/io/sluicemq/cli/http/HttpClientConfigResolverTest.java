@@ -152,8 +152,6 @@ class HttpClientConfigResolverTest {
 
         assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, file, null, null, null, null)))
-                .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
         assertThatThrownBy(
                 () -> source.resolve(new Arguments(null, null, home.resolve("none"), null, null, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("cannot read");
@@ -187,5 +185,41 @@ class HttpClientConfigResolverTest {
         environment.put("SLUICEMQ_CA", home.resolve("gone").toString());
         assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("gone");
+    }
+
+    @Test
+    void shouldReadMountedSecrets() throws Exception {
+        Path secret = Files.setPosixFilePermissions(
+                privateFile("secret", "sugar \r\n"), PosixFilePermissions.fromString("r--r--r--"));
+        assertThat(source.resolve(new Arguments(null, "ann", secret, null, null, null, null)).password())
+                .isEqualTo("sugar ");
+        environment.put("SLUICEMQ_USER_FILE", privateFile("user", "eve\n").toString());
+        environment.put("SLUICEMQ_PASSWORD_FILE", secret.toString());
+        assertThat(source.resolve(NOTHING)).extracting(HttpClientConfig::user, HttpClientConfig::password)
+                .containsExactly("eve", "sugar ");
+    }
+
+    @Test
+    void shouldUseTheLocalSocketUnlessAUrlOrALoginIsSet() throws Exception {
+        Arguments ann = new Arguments(null, "ann", null, null, null, null, null);
+        assertThat(socketDirectory(NOTHING)).as("no socket").isNull();
+        privateFile("admin.sock", "");
+        assertThat(socketDirectory(NOTHING)).isEqualTo(home);
+        environment.put("SLUICEMQ_USER", "eve");
+        assertThat(socketDirectory(NOTHING)).isNull();
+        assertThat(source.socketDirectory(ann, null, true, () -> home)).as("a messaging login").isEqualTo(home);
+        environment.put("SLUICEMQ__DATA", home.toString());
+        assertThat(socketDirectory(NOTHING)).as("a container").isEqualTo(home);
+        assertThat(socketDirectory(ann)).isNull();
+        environment.put("SLUICEMQ_URL", "http://e:2");
+        assertThat(socketDirectory(NOTHING)).isNull();
+        assertThat(source.socketDirectory(NOTHING, Path.of("d"), false, () -> home)).hasToString("d");
+        environment.remove("SLUICEMQ_URL");
+        privateFile(".config/sluicemq/cli.yaml", "url: http://c:1\n");
+        assertThat(socketDirectory(NOTHING)).isNull();
+    }
+
+    private Path socketDirectory(Arguments arguments) throws InvalidClientConfigException {
+        return source.socketDirectory(arguments, null, false, () -> home);
     }
 }

@@ -1,0 +1,35 @@
+package io.sluicemq.server;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.ArrayList;
+import org.jspecify.annotations.Nullable;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.format.RequiredOptionValidator;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.user.UserConfigKeys;
+
+/**
+ * The locations of a broker's files.
+ *
+ * @param usersFile null if the users are in the data directory
+ */
+public record BrokerFiles(Path data, @Nullable Path usersFile) {
+
+    /**
+     * Returns the locations that a broker with these options would use. Checks only the form of the configuration:
+     * the broker may have another heap size, and may get required keys from its command line.
+     */
+    public static BrokerFiles of(ServeOptions options) throws ConfigException {
+        ReloadableConfig source = StandaloneServer.source(options);
+        List<ConfigProblem> problems = new ArrayList<>();
+        ConfigValues settings = source.readFile(problems);
+        problems.removeAll(RequiredOptionValidator.missing(settings));
+        source.overrides().forEach(override -> override.apply(settings, problems));
+        ConfigException.throwIfAny(problems);
+        return new BrokerFiles(
+                settings.get(ServerConfigKeys.DATA), settings.find(UserConfigKeys.USERS_FILE).orElse(null));
+    }
+}
