@@ -66,6 +66,11 @@
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-junit</artifactId>
       <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-server</artifactId>
+      <scope>test</scope>
       <exclusions>
         <exclusion>
           <groupId>ch.qos.logback</groupId>

@@ -16,9 +16,17 @@
     <junit.version>5.13.4</junit.version>
   </properties>
   <dependencies>
+    <!-- The JAR contains the optional libraries for the child process, so they stay off the application's class path. -->
     <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-server</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>ch.qos.logback</groupId>
+      <artifactId>logback-classic</artifactId>
+      <scope>runtime</scope>
+      <optional>true</optional>
     </dependency>
     <!-- The application chooses its JUnit version. -->
     <dependency>
@@ -34,11 +42,6 @@
     <dependency>
       <groupId>org.awaitility</groupId>
       <artifactId>awaitility</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.rabbitmq</groupId>
-      <artifactId>amqp-client</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -58,6 +61,29 @@
             <configuration>
               <!-- Applications on Java 17 load these classes. -->
               <release>17</release>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>bundle-broker</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>copy-dependencies</goal>
+              <goal>build-classpath</goal>
+            </goals>
+            <configuration>
+              <includeScope>runtime</includeScope>
+              <outputDirectory>${project.build.outputDirectory}/META-INF/sluicemq</outputDirectory>
+              <outputFile>${project.build.outputDirectory}/META-INF/sluicemq/class-path</outputFile>
+              <prefix>/META-INF/sluicemq</prefix>
+              <fileSeparator>/</fileSeparator>
+              <pathSeparator>:</pathSeparator>
+              <silent>true</silent>
             </configuration>
           </execution>
         </executions>

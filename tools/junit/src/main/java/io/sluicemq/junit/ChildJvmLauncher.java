@@ -25,7 +25,7 @@ final class ChildJvmLauncher {
 
     private ChildJvmLauncher() {}
 
-    /** The installation that the user has selected instead of the test's class path, or null. */
+    /** The installation that the user has selected instead of the bundled libraries, or null. */
     static @Nullable String installation() {
         return System.getProperty("sluicemq.home");
     }
@@ -36,7 +36,8 @@ final class ChildJvmLauncher {
             ProcessBuilder builder = new ProcessBuilder(findJava().resolve("bin/java").toString(), "-Xlog:disable",
                     "-Xlog:all=warning:stderr", "-XX:+DisplayVMOutputToStderr", "-XX:+ExitOnOutOfMemoryError",
                     "-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED",
-                    "--sun-misc-unsafe-memory-access=allow", ChildBrokerControl.class.getName());
+                    "--sun-misc-unsafe-memory-access=allow", "-Dlogback.configurationFile=io/sluicemq/junit/child-logback.xml",
+ChildBrokerControl.class.getName());
             // These variables hold the options of the test's JVM, such as a debugger's port.
             builder.environment().keySet().removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
             builder.environment().put("CLASSPATH", String.join(File.pathSeparator, classPath()));
@@ -48,25 +49,15 @@ final class ChildJvmLauncher {
         }
     }
 
-    private static List<String> classPath() throws URISyntaxException {
+    /** Has none of the application's libraries, whose versions may not suit the broker. */
+    private static List<String> classPath() throws URISyntaxException, IOException {
         String installation = installation();
-        if (installation != null) {
-            if (!Files.isRegularFile(Path.of(installation, "bin", "sluicemq"))) {
-                throw new IllegalStateException("sluicemq.home is '" + installation + "': expected an installation");
-            }
-            URL own = ChildJvmLauncher.class.getProtectionDomain().getCodeSource().getLocation();
-            return List.of(Path.of(own.toURI()).toString(), Path.of(installation, "lib") + File.separator + "*");
+        if (installation != null && !Files.isRegularFile(Path.of(installation, "bin", "sluicemq"))) {
+            throw new IllegalStateException("sluicemq.home is '" + installation + "': expected an installation");
         }
-        List<String> entries = new ArrayList<>();
-        // JUnit's console launcher, for one, loads the tests with a class loader of its own.
-        if (ChildJvmLauncher.class.getClassLoader() instanceof URLClassLoader loader) {
-            for (URL url : loader.getURLs()) {
-                entries.add(Path.of(url.toURI()).toString());
-            }
-        }
-        Stream.of("java.class.path", "jdk.module.path").map(System::getProperty).filter(Objects::nonNull)
-                .forEach(entries::add);
-        return entries;
+        Path libraries = installation == null ? BundledLibraries.extract() : Path.of(installation, "lib");
+        URL own = ChildJvmLauncher.class.getProtectionDomain().getCodeSource().getLocation();
+        return List.of(Path.of(own.toURI()).toString(), libraries + File.separator + "*");
     }
 
     private static Path findJava() throws IOException {

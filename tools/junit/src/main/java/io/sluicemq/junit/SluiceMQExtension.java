@@ -35,7 +35,8 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * }
  * }</pre>
  *
- * <p>On Java 25, the broker is embedded. On Java 17 to 24, it is a child process, which needs an installed Java 25. The
+ * <p>The broker is a child process with its own libraries, which needs an installed Java 25. It is embedded instead if
+ * the tests run on Java 25 and depend on {@code sluicemq-server}. The
  * system property {@code sluicemq.home} selects a child process that uses the libraries of that installation.
  *
  * <p>Resolves parameters that have the type {@link TestBroker} or the annotation {@link AmqpUri}, and, for an embedded

@@ -22,7 +22,8 @@ public final class TestBroker {
 
     static TestBroker start(Consumer<TestBrokerOptions> options) {
         boolean embedded =
-                Runtime.version().feature() >= ChildJvmLauncher.MIN_JAVA && ChildJvmLauncher.installation() == null;
+                Runtime.version().feature() >= ChildJvmLauncher.MIN_JAVA && ChildJvmLauncher.installation() == null
+ && TestBroker.class.getClassLoader().getResource("io/sluicemq/server/SluiceMQ.class") != null;
         BrokerControl control =
                 embedded ? new EmbeddedBrokerControl() : new ChildBrokerControl(ChildJvmLauncher.start());
         try {
@@ -38,7 +39,7 @@ public final class TestBroker {
     static EmbeddedBrokerControl requireEmbedded(BrokerControl control) {
         if (control instanceof ChildBrokerControl) {
             throw new IllegalStateException("the embedding API is unavailable, because the broker runs in a child"
-                    + " process: use TestBroker and a configuration file");
+                    + " process: use TestBroker and a configuration file, or depend on sluicemq-server with Java 25");
         }
         return (EmbeddedBrokerControl) control;
     }

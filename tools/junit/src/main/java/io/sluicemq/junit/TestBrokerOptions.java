@@ -50,7 +50,7 @@ public final class TestBrokerOptions {
     }
 
     /**
-     * Sets options with the embedding API, which needs Java 25.
+     * Sets options with the embedding API, which needs Java 25 and a dependency on {@code sluicemq-server}.
      *
      * @throws IllegalStateException if the broker runs in a child process
      */

@@ -60,8 +60,13 @@ class OlderJavaIT {
     }
 
     @Test
-    void shouldRunTheBrokerAsAChildProcess() throws Exception {
-        assertThat(output(start("WithOptions", JAVA_25, CLASS_PATH))).endsWith("succeeded 1, child processes 0");
+    void shouldRunTheBrokerAsAChildProcessWithItsOwnLibraries() throws Exception {
+        // The broker cannot run on this class path, but the client can.
+        List<String> application = CLASS_PATH.stream()
+                .filter(entry -> !entry.matches(".*(/server/target/|/sluicemq-server/|/jetty-server/).*")).toList();
+        assertThat(application).hasSizeLessThan(CLASS_PATH.size());
+
+        assertThat(output(start("WithOptions", JAVA_25, application))).endsWith("succeeded 1, child processes 0");
     }
 
     @Test
@@ -108,7 +113,7 @@ class OlderJavaIT {
     private Process start(String tests, String brokerJava, List<String> classPath, String... options)
             throws IOException {
         assumeTrue(jdk != null, "Missing prerequisite: JDK 17 or 21 (Debian package openjdk-17-jdk-headless)");
-        List<String> command = new ArrayList<>(List.of(jdk + "/bin/java", "-XX:TieredStopAtLevel=1"));
+        List<String> command = new ArrayList<>(List.of(jdk + "/bin/java", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir=" + classes));
         command.addAll(List.of(options));
         // The test kit's JUnit listeners are compiled for Java 25.
         String path = Stream.concat(Stream.of(classes.toString()), classPath.stream())
