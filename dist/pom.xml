@@ -147,6 +147,29 @@
             </executions>
           </plugin>
           <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-antrun-plugin</artifactId>
+            <version>3.2.0</version>
+            <executions>
+              <execution>
+                <id>manual-pages</id>
+                <phase>prepare-package</phase>
+                <goals>
+                  <goal>run</goal>
+                </goals>
+                <configuration>
+                  <target>
+                    <exec executable="sh" dir="${project.basedir}" failonerror="true">
+                      <env key="JAVA_HOME" value="${java.home}"/>
+                      <env key="CLASSPATH" value="${toString:maven.compile.classpath}:${toString:maven.runtime.classpath}"/>
+                      <arg line="src/deb/generate target/share ${deb.version} ${project.build.outputTimestamp}"/>
+                    </exec>
+                  </target>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
             <groupId>org.vafer</groupId>
             <artifactId>jdeb</artifactId>
             <version>1.14</version>
@@ -166,7 +189,7 @@
                     <data>
                       <src>${project.build.directory}/sluicemq-${project.version}-linux.tar.gz</src>
                       <type>archive</type>
-                      <excludes>sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
+                      <excludes>sluicemq-*/runtime/**,sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
                       <mapper>
                         <type>perm</type>
                         <strip>1</strip>
@@ -181,6 +204,30 @@
                         <type>perm</type>
                         <strip>1</strip>
                         <prefix>/usr/share/doc/sluicemq</prefix>
+                      </mapper>
+                    </data>
+                    <data>
+                      <src>${project.build.directory}/sluicemq-${project.version}-linux.tar.gz</src>
+                      <type>archive</type>
+                      <includes>sluicemq-*/runtime/**</includes>
+                      <mapper>
+                        <type>perm</type>
+                        <strip>1</strip>
+                        <prefix>/usr/lib/sluicemq</prefix>
+                      </mapper>
+                    </data>
+                    <data>
+                      <type>link</type>
+                      <linkName>/usr/share/sluicemq/runtime</linkName>
+                      <linkTarget>../../lib/sluicemq/runtime</linkTarget>
+                      <symlink>true</symlink>
+                    </data>
+                    <data>
+                      <src>${project.build.directory}/share</src>
+                      <type>directory</type>
+                      <mapper>
+                        <type>perm</type>
+                        <prefix>/usr/share</prefix>
                       </mapper>
                     </data>
                     <data>
@@ -201,7 +248,7 @@
                     <data>
                       <type>link</type>
                       <linkName>/usr/bin/sluicemq</linkName>
-                      <linkTarget>/usr/share/sluicemq/bin/sluicemq</linkTarget>
+                      <linkTarget>../share/sluicemq/bin/sluicemq</linkTarget>
                       <symlink>true</symlink>
                     </data>
                     <!-- The configuration names its schema by a relative path, for editors. -->
@@ -215,13 +262,13 @@
                     <data>
                       <type>link</type>
                       <linkName>/usr/share/doc/sluicemq/examples</linkName>
-                      <linkTarget>/usr/share/sluicemq/examples</linkTarget>
+                      <linkTarget>../../sluicemq/examples</linkTarget>
                       <symlink>true</symlink>
                     </data>
                     <data>
                       <type>link</type>
                       <linkName>/usr/share/sluicemq/docs</linkName>
-                      <linkTarget>/usr/share/doc/sluicemq/docs</linkTarget>
+                      <linkTarget>../doc/sluicemq/docs</linkTarget>
                       <symlink>true</symlink>
                     </data>
                     <data>

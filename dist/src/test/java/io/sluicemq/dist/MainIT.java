@@ -96,6 +96,15 @@ class MainIT {
     }
 
     @Test
+    void shouldWriteAManualPageForEveryCommand(@TempDir Path pages) throws Exception {
+        ManualPageWriter.main(new String[] {pages.toString()});
+
+        assertThat(pages.toFile().list()).hasSize(Main.commands().size() + 1);
+        assertThat(pages.resolve("sluicemq-user.1")).content().doesNotContain("${", "\n'").containsSubsequence(
+                "sluicemq-user \\- Manage users", ".SS sluicemq user add", ".B \\-\\-role ROLE");
+    }
+
+    @Test
     void shouldRequireCommand() {
         assertThat(run()).isEqualTo(2);
         assertThat(err.toString()).startsWith("sluicemq: missing command");
