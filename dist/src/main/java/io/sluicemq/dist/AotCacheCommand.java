@@ -51,18 +51,15 @@ final class AotCacheCommand implements Callable<Integer> {
             return fail("not running from an installed distribution: " + jar + " is not a file");
         }
         Path cache = jar.resolveSibling(CACHE);
-        Path dir = Files.createTempDirectory("sluicemq-prepare");
-        try {
+        try (TemporaryDirectory dir = TemporaryDirectory.create("sluicemq-prepare")) {
             Path temp = Files.createTempFile(jar.getParent(), CACHE, ".new");
             try {
-                return create(jar, temp, cache, dir);
+                return create(jar, temp, cache, dir.path());
             } finally {
                 Files.deleteIfExists(temp);
             }
         } catch (AccessDeniedException e) {
             return fail("no write permission for " + jar.getParent());
-        } finally {
-            delete(dir);
         }
     }
 
@@ -105,13 +102,5 @@ final class AotCacheCommand implements Callable<Integer> {
     private int fail(String reason) {
         spec.commandLine().getErr().println(spec.qualifiedName() + ": " + reason);
         return 1;
-    }
-
-    private static void delete(Path dir) throws IOException {
-        try (Stream<Path> files = Files.walk(dir)) {
-            for (Path each : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(each);
-            }
-        }
     }
 }

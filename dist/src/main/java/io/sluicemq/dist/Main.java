@@ -65,7 +65,7 @@ import picocli.CommandLine.Spec;
 public final class Main implements Runnable, LocalBrokerLocator {
 
     private static final List<Section> SECTIONS = List.of(
-            Section.of("Run a broker", "serve", "config", "reload", "import"),
+            Section.of("Run a broker", "serve", "demo", "config", "reload", "import"),
             Section.of("Inspect and diagnose", "status", "get", "describe", "top", "why"),
             Section.of("Send and receive", "send", "receive", "subscribe", "request"),
             Section.of("Manage resources", "declare", "delete", "limit", "pause", "resume", "close", "xa"),
@@ -122,6 +122,7 @@ public final class Main implements Runnable, LocalBrokerLocator {
     private static Object command(String name) {
         return switch (name) {
             case "serve" -> new ServeCommand();
+            case "demo" -> new DemoCommand();
             case "user" -> new UserCommand();
             case "group" -> new GroupCommand();
             case "status" -> new StatusCommand();

@@ -37,7 +37,7 @@ class CliDocsIT {
             Set.of("serve", "reload", "cluster", "shard", "backup", "journal", "config", "aot-cache", "bench", "user",
                     "group",
                     "auth", "help",
-                    "version", "context", "import");
+                    "version", "context", "import", "demo");
 
     private static final String FUNCTION = """
             sluicemq() {

@@ -1,0 +1,87 @@
+package io.sluicemq.dist;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintWriter;
+import java.nio.file.Path;
+import java.nio.file.Files;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.Model.CommandSpec;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.StartupException;
+import io.sluicemq.cli.demo.DemoTraffic;
+
+/** {@code sluicemq demo}. It ignores the environment's configuration, so it cannot affect a real broker. */
+@Command(
+        name = "demo",
+        mixinStandardHelpOptions = true,
+        description = "Run a temporary broker with traffic and incidents to explore.",
+        footer = {"", "The broker listens on loopback. Ctrl-C stops it and deletes its data.", "", "  sluicemq demo"})
+final class DemoCommand implements Callable<Integer> {
+
+    private static final String GUIDE = """
+            Console: {url}/#/flow (user guest, password guest)
+            Clients: {amqp}
+
+            A shop is taking orders. Four incidents develop in the next ten seconds, and none
+            of them slows the queue shipping. Explore them in the console, or in a second terminal:
+
+                export SLUICEMQ_URL={url}
+
+            1. billing is blocked, because invoice-printer hangs. A restart cures it.
+                sluicemq why invoices
+                sluicemq close connection invoice-printer
+            2. Some payments fail and become dead letters.
+                sluicemq browse payments.dead
+                sluicemq retry payments.dead
+            3. analytics is a slow consumer of the prices.
+                sluicemq describe queue prices.analytics
+            4. The queue audit has no consumer, and grows.
+                sluicemq get queues --sort depth --reverse
+                sluicemq delete queue audit
+
+            Press Ctrl-C to stop the broker and delete its data.""";
+
+    @Spec
+    private CommandSpec spec;
+
+    @Option(names = "--http-port", paramLabel = "PORT", description = "Port of the console (default: a free one).")
+    private int httpPort;
+
+    @Override
+    public Integer call() throws IOException {
+        CompletableFuture<Integer> stop = new CompletableFuture<>();
+        CompletableFuture<Boolean> deleted = new CompletableFuture<>();
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+            stop.complete(0);
+            deleted.join();
+        }));
+        PrintWriter err = spec.commandLine().getErr();
+        try (TemporaryDirectory directory = TemporaryDirectory.create("sluicemq-demo-");
+                SluiceMQ broker = start(directory.path());
+                DemoTraffic _ = new DemoTraffic(broker.amqpPort(), err)) {
+            spec.commandLine().getOut().println(
+                    GUIDE.replace("{url}", broker.httpUri().orElseThrow()).replace("{amqp}", broker.amqpUri()));
+            broker.failure().thenRun(() -> stop.complete(1));
+            return stop.join();
+        } catch (StartupException e) {
+            err.println(spec.qualifiedName() + ": " + e.getMessage());
+            return 1;
+        } finally {
+            deleted.complete(true);
+        }
+    }
+
+    private SluiceMQ start(Path directory) throws IOException {
+        Path config = directory.resolve("demo.yaml");
+        try (InputStream in = Objects.requireNonNull(DemoCommand.class.getResourceAsStream("demo.yaml"))) {
+            Files.copy(in, config);
+        }
+        return SluiceMQ.builder().config(config).port(0).httpPort(httpPort).start();
+    }
+}

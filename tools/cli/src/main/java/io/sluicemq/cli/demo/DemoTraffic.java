@@ -1,0 +1,126 @@
+package io.sluicemq.cli.demo;
+
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.util.Objects;
+import java.time.Duration;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeoutException;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.ShutdownSignalException;
+import com.rabbitmq.client.MessageProperties;
+import com.rabbitmq.client.Delivery;
+import java.util.function.Predicate;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * The services of an imaginary shop, each with its own thread and AMQP 0-9-1 connection. A service whose connection is
+ * closed restarts, as it would under a supervisor.
+ */
+public final class DemoTraffic implements AutoCloseable {
+
+    private static final Duration RESTART_DELAY = Duration.ofSeconds(1);
+    private static final int PREFETCH = 10;
+    private static final int PAYMENTS_PER_FAILURE = 50;
+
+    private interface Service {
+        /** Runs until it fails. */
+        void run(Channel channel, boolean restarted) throws IOException, InterruptedException;
+    }
+
+    private final ConnectionFactory factory = new ConnectionFactory();
+    private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+    private final PrintWriter err;
+
+    /** Starts the services as {@code guest}, on a local broker that has their queues and exchanges. */
+    public DemoTraffic(int port, PrintWriter err) {
+        this.err = err;
+        factory.setHost("127.0.0.1");
+        factory.setPort(port);
+        factory.setAutomaticRecoveryEnabled(false);
+
+        start("checkout", (channel, _) -> produce(channel, "orders", "order.placed", 40));
+        start("warehouse", (channel, _) -> consume(channel, "shipping", Duration.ZERO, _ -> true));
+        start("payment-gateway", (channel, _) -> consume(channel, "payments", Duration.ZERO, DemoTraffic::charge));
+        start("billing", (channel, _) -> produce(channel, "", "invoices", 25));
+        start("invoice-printer", (channel, restarted) -> consume(
+                channel, "invoices", restarted ? Duration.ZERO : Duration.ofDays(365), _ -> true));
+        start("price-feed", (channel, _) -> produce(channel, "amq.topic", "prices.coffee", 20));
+        start("storefront", (channel, _) -> consume(channel, "prices.storefront", Duration.ZERO, _ -> true));
+        start("analytics", (channel, _) -> consume(channel, "prices.analytics", Duration.ofMillis(500), _ -> true));
+    }
+
+    private void start(String name, Service service) {
+        threads.execute(() -> {
+            try {
+                for (boolean restarted = false; !threads.isShutdown(); restarted = true) {
+                    runOnce(name, service, restarted);
+                    Thread.sleep(RESTART_DELAY);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        });
+    }
+
+    private void runOnce(String name, Service service, boolean restarted) throws InterruptedException {
+        try (Connection connection = factory.newConnection(name)) {
+            service.run(connection.createChannel(), restarted);
+        } catch (IOException | TimeoutException | ShutdownSignalException e) {
+            if (!threads.isShutdown()) {
+                err.println(name + " restarts: " + Objects.requireNonNullElse(e.getCause(), e).getMessage());
+            }
+        }
+    }
+
+    private static void produce(Channel channel, String exchange, String key, int perSecond)
+            throws IOException, InterruptedException {
+        channel.confirmSelect();
+        for (long id = 1;; id++) {
+            channel.basicPublish(exchange, key,
+                    MessageProperties.MINIMAL_PERSISTENT_BASIC.builder().contentType("application/json").build(),
+                    ("{\"id\": " + id + ", \"item\": \"espresso\"}").getBytes(StandardCharsets.UTF_8));
+            channel.waitForConfirmsOrDie();
+            Thread.sleep(ThreadLocalRandom.current().nextLong(2_000 / perSecond));
+        }
+    }
+
+    private static void consume(Channel channel, String queue, Duration work, Predicate<Delivery> succeeds)
+            throws IOException, InterruptedException {
+        CountDownLatch stopped = new CountDownLatch(1);
+        channel.addShutdownListener(_ -> stopped.countDown());
+        channel.basicQos(PREFETCH);
+        channel.basicConsume(queue, false, (_, delivery) -> {
+            try {
+                if (stopped.await(work.toMillis(), TimeUnit.MILLISECONDS)) {
+                    return;
+                }
+                if (succeeds.test(delivery)) {
+                    channel.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
+                } else {
+                    channel.basicReject(delivery.getEnvelope().getDeliveryTag(), false);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }, _ -> stopped.countDown());
+        stopped.await();
+        throw new IOException("its connection was closed or its queue was deleted");
+    }
+
+    /** The failures do not depend on the message, so a retry usually succeeds. */
+    private static boolean charge(Delivery payment) {
+        return payment.getEnvelope().getDeliveryTag() % PAYMENTS_PER_FAILURE != 1;
+    }
+
+    @Override
+    public void close() {
+        threads.shutdownNow();
+    }
+}
