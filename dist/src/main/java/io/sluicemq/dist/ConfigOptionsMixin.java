@@ -1,10 +1,10 @@
 package io.sluicemq.dist;
 
-import java.util.function.ToIntFunction;
 import io.sluicemq.server.ServeOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -15,7 +15,8 @@ import picocli.CommandLine.Spec;
 /** The configuration options shared by {@code serve} and {@code config}. */
 final class ConfigOptionsMixin {
 
-    @Option(names = "--config", paramLabel = "FILE", description = "YAML configuration file (default: SLUICEMQ_CONFIG).")
+    @Option(names = "--config", paramLabel = "FILE",
+            description = "YAML configuration file (default: SLUICEMQ_CONFIG).")
     private @Nullable Path config;
 
     @Parameters(arity = "0..1", paramLabel = "FILE", description = "The same as --config FILE.")

@@ -1,20 +1,20 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.demo.DemoTraffic;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.StartupException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
-import java.nio.file.Path;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine.Model.CommandSpec;
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.StartupException;
-import io.sluicemq.cli.demo.DemoTraffic;
 
 /** {@code sluicemq demo}. It ignores the environment's configuration, so it cannot affect a real broker. */
 @Command(

@@ -1,10 +1,10 @@
 package io.sluicemq.dist;
 
-import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 import io.sluicemq.server.data.DataDirectoryRecovery;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -35,6 +35,6 @@ final class ForceRecoverCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         return DataDirectoryRecovery.run(LocalBroker.dataToModify(spec, data),
-confirmed, spec.commandLine().getOut(), spec.commandLine().getErr());
+                confirmed, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 }

@@ -1,20 +1,20 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.server.ServeOptions;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Path;
 import java.nio.file.Files;
-import java.util.Map;
+import java.nio.file.Path;
 import java.util.HashMap;
-import java.util.regex.Pattern;
+import java.util.Map;
 import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Model.CommandSpec;
-import io.sluicemq.server.ServeOptions;
-import io.sluicemq.base.FileErrorFormatter;
-import java.util.stream.Collectors;
+import picocli.CommandLine.ParameterException;
 
 /**
  * The broker that {@code sluicemq.service} runs. The paths are those of the unit.

@@ -1,9 +1,9 @@
 package io.sluicemq.dist;
 
-import java.io.IOException;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.DataDirectoryInspector;
 import io.sluicemq.server.data.DataDirectoryRepair;
+import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -43,7 +43,8 @@ final class JournalCommand extends CommandGroup {
                 "",
                 "  sluicemq journal verify data"
             })
-    int verify(@Parameters(arity = "0..1", paramLabel = "DIR", description = "Data or segment directory.") @Nullable Path dir) {
+    int verify(@Parameters(arity = "0..1", paramLabel = "DIR",
+            description = "Data or segment directory.") @Nullable Path dir) {
         return DataDirectoryInspector.verify(
                 LocalBroker.data(spec, dir), spec.commandLine().getOut(), spec.commandLine().getErr());
     }
@@ -61,7 +62,8 @@ final class JournalCommand extends CommandGroup {
                 "  sluicemq journal dump data --from 0x4000000 --payload"
             })
     int dump(
-            @Parameters(arity = "0..1", paramLabel = "DIR", description = "Data or segment directory.") @Nullable Path dir,
+            @Parameters(arity = "0..1", paramLabel = "DIR",
+                    description = "Data or segment directory.") @Nullable Path dir,
             @Option(
                     names = "--from",
                     paramLabel = "POSITION",
@@ -93,9 +95,11 @@ final class JournalCommand extends CommandGroup {
                     names = "--vhost",
                     paramLabel = "NAME",
                     description = "Virtual host for lost+found queues "
-                            + "(default: the only one in use, or /).") @Nullable String virtualHost) throws IOException {
+                            + "(default: the only one in use, or /).") @Nullable String virtualHost)
+            throws IOException {
         return DataDirectoryRepair.run(
-                LocalBroker.dataToModify(spec, dir), dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
+                LocalBroker.dataToModify(spec, dir), dryRun, virtualHost, spec.commandLine().getOut(),
+                spec.commandLine().getErr());
     }
 
     /** Does not treat a leading zero as octal, because segment names are zero-padded. */

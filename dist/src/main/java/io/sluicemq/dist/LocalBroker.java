@@ -1,16 +1,16 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.server.BrokerFiles;
+import io.sluicemq.server.ServeOptions;
+import io.sluicemq.server.config.format.ConfigException;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.Path;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Model.CommandSpec;
-import io.sluicemq.server.ServeOptions;
-import io.sluicemq.server.BrokerFiles;
-import io.sluicemq.server.config.format.ConfigException;
+import picocli.CommandLine.ParameterException;
 
 /** Finds the files of the broker on this host: by the options, the environment, the installed service or {@code ./data}. */
 final class LocalBroker {

@@ -1,7 +1,5 @@
 package io.sluicemq.dist;
 
-import java.nio.file.Path;
-import io.sluicemq.cli.http.LocalBrokerLocator;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -31,8 +29,10 @@ import io.sluicemq.cli.admin.TopCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
 import io.sluicemq.cli.http.ContextCommand;
+import io.sluicemq.cli.http.LocalBrokerLocator;
 import io.sluicemq.server.StandaloneServer;
 import java.io.PrintWriter;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import picocli.CommandLine;

@@ -1,13 +1,13 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.server.ProductVersion;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Locale;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.OptionSpec;
-import io.sluicemq.server.ProductVersion;
 
 /** Writes the help of the commands in the format of man(7), for the Debian package. */
 final class ManualPageWriter {

@@ -1,8 +1,8 @@
 package io.sluicemq.dist;
 
 import java.io.IOException;
-import java.nio.file.Path;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.Stream;
 

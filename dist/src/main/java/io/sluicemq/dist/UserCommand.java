@@ -1,6 +1,5 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.server.BrokerFiles;
 import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -8,6 +7,7 @@ import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cli.CommandGroup;
+import io.sluicemq.server.BrokerFiles;
 import io.sluicemq.server.users.UsersFileEditor;
 import java.io.BufferedReader;
 import java.io.Console;

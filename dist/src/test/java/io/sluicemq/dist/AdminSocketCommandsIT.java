@@ -1,6 +1,5 @@
 package io.sluicemq.dist;
 
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.server.SluiceMQ;
@@ -8,6 +7,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;

@@ -1,15 +1,15 @@
 package io.sluicemq.dist;
 
-import java.nio.file.Path;
-import java.nio.file.Files;
-import java.util.Map;
-import java.util.HashMap;
-import io.sluicemq.server.SluiceMQ;
 import static org.assertj.core.api.Assertions.assertThat;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.BeforeAll;
+
+import io.sluicemq.server.SluiceMQ;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the command line without options, in the layout of the Debian package and with the variables of the image. */

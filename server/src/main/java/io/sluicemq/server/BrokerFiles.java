@@ -1,15 +1,15 @@
 package io.sluicemq.server;
 
-import java.nio.file.Path;
-import java.util.List;
-import java.util.ArrayList;
-import org.jspecify.annotations.Nullable;
-import io.sluicemq.server.config.format.ConfigException;
-import io.sluicemq.server.config.format.RequiredOptionValidator;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.format.RequiredOptionValidator;
 import io.sluicemq.server.config.user.UserConfigKeys;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The locations of a broker's files.

@@ -125,7 +125,7 @@ final class ManagementEndpoints {
         }
         try {
             admin = AdminSocket.open(data, started.config().http().maxRequestSize(),
-() -> api(operations, server)::respond);
+                    () -> api(operations, server)::respond);
         } catch (IOException e) {
             LogEvent.ADMIN_SOCKET_MISSING.log(LOG,
                     "Cannot open admin socket {}; commands such as 'sluicemq why' are unavailable: {}",

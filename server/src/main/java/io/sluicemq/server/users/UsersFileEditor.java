@@ -8,8 +8,6 @@ import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.Quota;
-import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
@@ -18,17 +16,13 @@ import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.security.HashedPassword;
-import io.sluicemq.server.config.ServerConfig;
-import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
-import io.sluicemq.server.config.format.YamlConfigReader;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.shard.catalog.LocalShard;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -52,7 +46,6 @@ public final class UsersFileEditor {
     public static final String EDIT_PATH = "/api/internal/users";
 
     public static final String USERS_FILE_PATH = "/api/internal/users-file";
-
 
     private final AccountKind kind;
     private final UsersFile file;

@@ -2,9 +2,9 @@ package io.sluicemq.junit;
 
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Path;
-import java.nio.file.Files;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /** The broker's JAR files, which the extension's own JAR contains as resources. Thread-safe. */

@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URISyntaxException;
 import java.net.URL;
-import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -36,8 +35,9 @@ final class ChildJvmLauncher {
             ProcessBuilder builder = new ProcessBuilder(findJava().resolve("bin/java").toString(), "-Xlog:disable",
                     "-Xlog:all=warning:stderr", "-XX:+DisplayVMOutputToStderr", "-XX:+ExitOnOutOfMemoryError",
                     "-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED",
-                    "--sun-misc-unsafe-memory-access=allow", "-Dlogback.configurationFile=io/sluicemq/junit/child-logback.xml",
-ChildBrokerControl.class.getName());
+                    "--sun-misc-unsafe-memory-access=allow",
+                    "-Dlogback.configurationFile=io/sluicemq/junit/child-logback.xml",
+                    ChildBrokerControl.class.getName());
             // These variables hold the options of the test's JVM, such as a debugger's port.
             builder.environment().keySet().removeAll(List.of("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"));
             builder.environment().put("CLASSPATH", String.join(File.pathSeparator, classPath()));

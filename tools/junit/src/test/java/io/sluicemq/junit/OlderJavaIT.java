@@ -113,7 +113,8 @@ class OlderJavaIT {
     private Process start(String tests, String brokerJava, List<String> classPath, String... options)
             throws IOException {
         assumeTrue(jdk != null, "Missing prerequisite: JDK 17 or 21 (Debian package openjdk-17-jdk-headless)");
-        List<String> command = new ArrayList<>(List.of(jdk + "/bin/java", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir=" + classes));
+        List<String> command =
+                new ArrayList<>(List.of(jdk + "/bin/java", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir=" + classes));
         command.addAll(List.of(options));
         // The test kit's JUnit listeners are compiled for Java 25.
         String path = Stream.concat(Stream.of(classes.toString()), classPath.stream())

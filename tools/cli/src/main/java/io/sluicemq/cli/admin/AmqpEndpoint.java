@@ -123,7 +123,7 @@ record AmqpEndpoint(String host, int port, boolean tls) {
         } catch (PossibleAuthenticationFailureException e) {
             throw new RequestFailedException(
                     401, "authentication failed for user '" + config.user() + "' at " + this + ": " + e.getMessage()
- + "; check --user and the password (SLUICEMQ_PASSWORD, --password-file)");
+                            + "; check --user and the password (SLUICEMQ_PASSWORD, --password-file)");
         } catch (IOException | TimeoutException | ShutdownSignalException e) {
             throw failure(config, e);
         }

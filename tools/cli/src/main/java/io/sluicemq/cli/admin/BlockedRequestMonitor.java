@@ -2,7 +2,6 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.HttpClientConfig;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;

@@ -2,11 +2,9 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
-import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -45,7 +43,8 @@ public final class BridgeCommand extends CommandGroup {
 
         private int release(HttpApiClient api) {
             long released =
-                    api.post(api.pathInHost("links", name, "release"), JsonYamlCodec.object()).path("released").asLong();
+                    api.post(api.pathInHost("links", name, "release"), JsonYamlCodec.object()).path("released")
+                            .asLong();
             JsonNode response = JsonYamlCodec.object().put("released", released);
             String count = UnitFormat.count(released, "in-doubt message");
             output.print(response, () -> List.of("Released " + count + "."));

@@ -1,12 +1,12 @@
 package io.sluicemq.cli.http;
 
-import java.util.Set;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.Console;
 import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;

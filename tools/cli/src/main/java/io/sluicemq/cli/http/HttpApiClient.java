@@ -1,13 +1,12 @@
 package io.sluicemq.cli.http;
 
-import java.util.function.Supplier;
-import io.sluicemq.management.AdminSocket;
-import io.sluicemq.management.AdminSocketExchange;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketClient.Response;
+import io.sluicemq.management.AdminSocketExchange;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.management.http.route.ShardRequests;
 import java.io.IOException;
@@ -36,6 +35,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
@@ -266,7 +266,7 @@ public final class HttpApiClient implements AutoCloseable {
                     ? "the broker at " + config().url() + " refused the access token; its log has the reason"
                     : "authentication failed for user '" + config().user() + "' at " + config().url() + " (" + response
                             .reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file),"
- + " or run the command on the broker's host as root or as the broker's user";
+                            + " or run the command on the broker's host as root or as the broker's user";
             case 403 -> "permission denied: " + response.reason();
             default -> response.reason();
         });

@@ -1,9 +1,7 @@
 package io.sluicemq.cli.http;
 
-import java.util.function.Supplier;
-import java.util.stream.Stream;
-import io.sluicemq.management.AdminSocket;
 import io.sluicemq.base.option.HostPort;
+import io.sluicemq.management.AdminSocket;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -12,6 +10,8 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +40,8 @@ record HttpClientConfigResolver(
      * @param messagingLogin whether the login is for a messaging listener, and therefore does not select HTTP
      * @param local the data directory of the broker on this host
      */
-    @Nullable Path socketDirectory(Arguments args, @Nullable Path data, boolean messagingLogin, Supplier<Path> local)
+    @Nullable
+    Path socketDirectory(Arguments args, @Nullable Path data, boolean messagingLogin, Supplier<Path> local)
             throws InvalidClientConfigException {
         boolean httpOption = args.url() != null || args.context() != null || !messagingLogin
                 && (args.user() != null || args.passwordFile() != null || args.tokenFile() != null);
