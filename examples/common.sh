@@ -16,7 +16,7 @@ export SLUICEMQ_USER=guest SLUICEMQ_PASSWORD=guest SLUICEMQ_VHOST=/
 
 clean_up() {
     for pid in $brokers; do
-        kill "$pid" 2> /dev/null || true
+        { kill "$pid" && kill -CONT "$pid"; } 2> /dev/null || true
     done
     wait
     rm -rf "$work"
@@ -37,16 +37,48 @@ free_ports() {
 # start NAME [OPTION...]: starts the broker of NAME.yaml, or of $config.yaml if set, on $port if set, and waits until
 # it is ready.
 start() {
-    local name=$1
+    local name=$1 file=$example/${config:-$1}.yaml
     shift
+    [ ! -f "$work/$name.yaml" ] || file=$work/$name.yaml
     echo "Starting broker $name"
-    "$sluicemq" serve --config "$example/${config:-$name}.yaml" --data "$work/$name" --port "${port:-0}" \
+    "$sluicemq" serve --config "$file" --data "$work/$name" --port "${port:-0}" \
         --set http.port=0 "$@" > "$work/$name.log" 2>&1 &
     brokers="$! $brokers"
     until grep -qs '^SluiceMQ ready' "$work/$name.log"; do
         kill -0 $! 2> /dev/null || { cat "$work/$name.log" >&2; exit 1; }
         sleep 0.1
     done
+}
+
+# import_config NAME FILE: converts another broker's configuration, with which 'start NAME' then runs.
+import_config() {
+    step "sluicemq import $2"
+    (cd "$example" && "$sluicemq" import "$2" 2>&1 > "$work/$1.yaml")
+    cat "$work/$1.yaml"
+}
+
+# compile CLIENT: compiles the example's program with the library of that profile in clients/pom.xml.
+compile() {
+    local maven
+    maven=$(command -v mvn || command -v "$example/../../mvnw") ||
+        { echo 'This example needs Maven, which downloads its client.' >&2; exit 1; }
+    [ ! -x "$example/../../.mvn/find-jdk" ] || JAVA_HOME=$("$example/../../.mvn/find-jdk")
+    jdk=${JAVA_HOME:+$JAVA_HOME/bin/}
+    command -v "${jdk}javac" > /dev/null || { echo 'This example needs a JDK 17 or newer.' >&2; exit 1; }
+    echo "Fetching the $1 client with Maven"
+    MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -Djansi.noreset=true" "$maven" -q -B -P "$1" \
+        -f "$example/../clients/pom.xml" dependency:build-classpath -Dmdep.outputFile="$work/classpath" < /dev/null
+    classpath=$work/classes:$(cat "$work/classpath")
+    "${jdk}javac" -J-XX:TieredStopAtLevel=1 -proc:none -cp "$classpath" -d "$work/classes" \
+        "$example"/*.java "$example/../clients/Example.java"
+}
+
+# client CLASS [ARGUMENT...]: runs the compiled program. The options silence warnings about the clients' native code.
+client() {
+    local unsafe=--sun-misc-unsafe-memory-access=allow
+    "${jdk}java" $unsafe -version 2> /dev/null || unsafe=
+    "${jdk}java" -XX:TieredStopAtLevel=1 --enable-native-access=ALL-UNNAMED $unsafe \
+        -Dwork="$work" -Dsluicemq="$sluicemq" -cp "$classpath" "$@"
 }
 
 # url NAME SCHEME: prints a broker's amqp or http URL.
@@ -73,8 +105,10 @@ count() {
 finish() {
     if $stay; then
         step "Flow maps (user guest, password guest). Press Ctrl-C to stop the brokers."
-        echo "a: $(url a http)/#/flow"
-        echo "b: $(url b http)/#/flow"
+        for log in "$work"/*.log; do
+            name=$(basename "$log" .log)
+            echo "$name: $(url "$name" http)/#/flow"
+        done
         wait
     fi
 }

@@ -8,6 +8,8 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the scripts in {@code examples/} from the built archive. */
 @Tag("full")
@@ -39,11 +41,22 @@ class LinkExamplesIT {
         assertThat(run("shards")).containsSubsequence("running", "Drain c.", "Received 200 messages.");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {
+        "producer-credits", "network-bridge", "slow-consumer", "asynchronous-completion", "two-way-federation"})
+    @Tag("extended")
+    void shouldRunTheExampleOfAFoundingDocument(String example) throws Exception {
+        assumeTrue(ScriptRunner.succeeds("sh", "-c", "command -v mvn"),
+                "Missing prerequisite: Maven (Debian package maven)");
+        assertThat(run(example)).endsWith("All checks passed.");
+    }
+
     private String run(String example) throws Exception {
         assumeTrue(ScriptRunner.succeeds("bash", "--version"), "Missing prerequisite: bash (Debian package bash)");
         Path script = TestInstallation.get().home().resolve("examples/" + example + "/run");
         ScriptRunner.Result result = ScriptRunner.run(
-                directory, Map.of("JAVA_HOME", System.getProperty("java.home")), script.toString(), "--exit");
+                directory, Map.of("JAVA_HOME", System.getProperty("java.home"), "PATH", System.getenv("PATH")),
+                script.toString(), "--exit");
         assertThat(result.exitCode()).as(result.toString()).isZero();
         return String.join("\n", result.out());
     }
