@@ -65,20 +65,20 @@ compile() {
     [ ! -x "$example/../../.mvn/find-jdk" ] || JAVA_HOME=$("$example/../../.mvn/find-jdk")
     jdk=${JAVA_HOME:+$JAVA_HOME/bin/}
     command -v "${jdk}javac" > /dev/null || { echo 'This example needs a JDK 17 or newer.' >&2; exit 1; }
+    # These options shorten startup, and silence warnings about the native code of Maven and the clients.
+    java_options='-XX:TieredStopAtLevel=1 -XX:+IgnoreUnrecognizedVMOptions --enable-native-access=ALL-UNNAMED'
+    java_options+=' --sun-misc-unsafe-memory-access=allow'
     echo "Fetching the $1 client with Maven"
-    MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -Djansi.noreset=true" "$maven" -q -B -P "$1" \
+    MAVEN_OPTS="${MAVEN_OPTS:-} $java_options -Djansi.noreset=true" "$maven" -q -B -P "$1" \
         -f "$example/../clients/pom.xml" dependency:build-classpath -Dmdep.outputFile="$work/classpath" < /dev/null
     classpath=$work/classes:$(cat "$work/classpath")
     "${jdk}javac" -J-XX:TieredStopAtLevel=1 -proc:none -cp "$classpath" -d "$work/classes" \
         "$example"/*.java "$example/../clients/Example.java"
 }
 
-# client CLASS [ARGUMENT...]: runs the compiled program. The options silence warnings about the clients' native code.
+# client CLASS [ARGUMENT...]: runs the compiled program.
 client() {
-    local unsafe=--sun-misc-unsafe-memory-access=allow
-    "${jdk}java" $unsafe -version 2> /dev/null || unsafe=
-    "${jdk}java" -XX:TieredStopAtLevel=1 --enable-native-access=ALL-UNNAMED $unsafe \
-        -Dwork="$work" -Dsluicemq="$sluicemq" -cp "$classpath" "$@"
+    "${jdk}java" $java_options -Dwork="$work" -Dsluicemq="$sluicemq" -cp "$classpath" "$@"
 }
 
 # url NAME SCHEME: prints a broker's amqp or http URL.

@@ -34,7 +34,7 @@ public class ProducerCredits extends Example {
         step("Consume exampleQueue. The producer gets credit again.");
         drain(connection, "exampleQueue");
         sending.get();
-        long peak = Long.parseLong(find("\"peakBytes\":(\\d+)", get("a", "why?subject=exampleQueue")));
+        long peak = Long.parseLong(find("\"peak_bytes\":(\\d+)", get("a", "why?subject=exampleQueue")));
         check("the address never exceeded its limit: at most " + peak + " bytes", peak <= 100_000);
         connection.close();
     }
