@@ -36,6 +36,9 @@ public final class AdminSocketExchange extends InputStream {
     private int status;
     private boolean moreChunks;
 
+    /** A server at its connection limit ends a streamed body by closing the connection. */
+    private boolean endsWithConnection;
+
     /** The unread bytes of the body, or of its current chunk. */
     private long remaining;
 
@@ -69,8 +72,10 @@ public final class AdminSocketExchange extends InputStream {
             headers.put(field[0].toLowerCase(Locale.ROOT), field[field.length - 1]);
         }
         moreChunks = header("Transfer-Encoding").isPresent();
+        int code = Integer.parseInt(statusLine.group(1));
+        endsWithConnection = !moreChunks && header("Content-Length").isEmpty() && code != 204;
         remaining = Long.parseLong(header("Content-Length").orElse("0"));
-        return Integer.parseInt(statusLine.group(1));
+        return code;
     }
 
     public int status() {
@@ -93,6 +98,9 @@ public final class AdminSocketExchange extends InputStream {
     }
 
     private int readBody(byte[] target, int offset, int length) throws IOException {
+        if (endsWithConnection) {
+            return in.read(target, offset, length);
+        }
         if (remaining == 0 && moreChunks) {
             String line = readLine(); // empty at the end of the previous chunk
             remaining = Long.parseLong(line.isEmpty() ? readLine() : line, 16);
