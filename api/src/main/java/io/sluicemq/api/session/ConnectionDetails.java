@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param blockedReason human-readable; empty if the connection is not blocked
  * @param receivedBytes 0 if not counted
  * @param sentBytes 0 if not counted
+ * @param receiveRate in bytes per second, since an earlier snapshot or the start of the connection
+ * @param sendRate like {@code receiveRate}
  * @param properties the client properties: scalars, lists and maps
  * @param channelMax the maximum number of channels or sessions; 0 if unknown
  * @param frameMax the maximum frame size in bytes; 0 if unknown
@@ -26,6 +28,8 @@ public record ConnectionDetails(
         String blockedReason,
         long receivedBytes,
         long sentBytes,
+        double receiveRate,
+        double sendRate,
         Map<String, @Nullable Object> properties,
         int channelMax,
         long frameMax,
@@ -34,7 +38,7 @@ public record ConnectionDetails(
         Map<WaitReason, String> waits) {
 
     public static final ConnectionDetails UNKNOWN =
-            new ConnectionDetails("", State.RUNNING, "", 0, 0, Map.of(), 0, 0, 0, List.of(), Map.of());
+            new ConnectionDetails("", State.RUNNING, "", 0, 0, 0, 0, Map.of(), 0, 0, 0, List.of(), Map.of());
 
     /** The flow-control state of a connection. */
     public enum State {

@@ -193,6 +193,7 @@ class HttpListingIT {
         assertThat(one.path("state").asString()).isEqualTo("running");
         assertThat(one.path("channels").asInt()).isEqualTo(1);
         assertThat(one.path("recv_oct").asLong()).isGreaterThan(1000);
+        assertThat(one.requiredAt("/recv_oct_details/rate").asDouble()).isBetween(0.0, one.path("recv_oct").asDouble());
         assertThat(one.path("send_oct").asLong()).isGreaterThan(500);
         assertThat(one.path("client_properties").path("product").asString()).isEqualTo("RabbitMQ");
         assertThat(one.path("client_properties").path("capabilities").path("basic.nack").asBoolean()).isTrue();
@@ -234,6 +235,11 @@ class HttpListingIT {
         assertThat(http.get("/api/users").http().body()).doesNotContain("\"password\"", "hash");
         assertThat(http.get("/api/nodes").json().get(0).path("running").asBoolean()).isTrue();
         String node = http.get("/api/nodes").json().get(0).path("name").asString();
+        var forNagios = http.get("/api/nodes/" + node.replace("sluicemq@", "rabbit@")).json();
+        for (String resource : new String[] {"proc", "fd", "sockets"}) {
+            assertThat(forNagios.path(resource + "_used").asLong()).isPositive()
+                    .isLessThan(forNagios.path(resource + "_total").asLong());
+        }
         assertThat(http.get("/api/nodes/" + node + "/memory").json().at("/memory/total/allocated").asLong())
                 .isPositive();
     }

@@ -28,6 +28,9 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     /** Tools compare this version to select requests and formats, so it names the API and not the product. */
     private static final String RABBITMQ_API_VERSION = "4.0.0";
 
+    /** RabbitMQ's default. The broker has no such limit, because its threads do not grow with its clients. */
+    private static final int ERLANG_PROCESS_LIMIT = 1 << 20;
+
     /** RabbitMQ's feature flags for features that the broker has. */
     private static final List<String> FEATURE_FLAGS =
             List.of("implicit_default_bindings", "quorum_queue", "stream_filtering", "stream_queue", "user_limits",
@@ -77,7 +80,8 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     }
 
     private JsonNode namedNode(ApiRequest call) {
-        if (!call.path("name").equals(server.nodeName())) {
+        // Nagios' checks build the name from RabbitMQ's prefix and the host.
+        if (!call.path("name").replaceFirst("^rabbit@", "sluicemq@").equals(server.nodeName())) {
             throw ApiException.notFound("no node '" + call.path("name") + "': this node is " + server.nodeName());
         }
         return node(call);
@@ -93,10 +97,11 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         return json;
     }
 
-    /** The Erlang statistics are 0, because RabbitMQ's tools require them. */
+    /** RabbitMQ's tools require the Erlang statistics, and Nagios takes a usage of 0 for a failure. */
     private ObjectNode node(ApiRequest call) {
         Runtime runtime = Runtime.getRuntime();
-        Optional<ServerMetricsSnapshot.JournalMetrics> journal = call.await(server.metrics()).journal();
+        ServerMetricsSnapshot metrics = call.await(server.metrics());
+        Optional<ServerMetricsSnapshot.JournalMetrics> journal = metrics.journal();
         Optional<ResourceAlarmView> alarm = call.await(broker.resourceAlarm());
         ObjectNode json = versions(server)
                 .put("name", server.nodeName())
@@ -108,8 +113,8 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 .put("processors", runtime.availableProcessors())
                 .put("rates_mode", "basic")
                 .put("run_queue", 0)
-                .put("proc_total", 0)
-                .put("proc_used", 0)
+                .put("proc_total", ERLANG_PROCESS_LIMIT)
+                .put("proc_used", ManagementFactory.getThreadMXBean().getThreadCount())
                 .put("mem_used", runtime.totalMemory() - runtime.freeMemory())
                 .put("mem_limit", runtime.maxMemory())
                 .put("mem_alarm", alarm.filter(ResourceAlarmView::memory).isPresent())
@@ -121,6 +126,8 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix) {
             json.put("fd_total", unix.getMaxFileDescriptorCount()).put("fd_used", unix.getOpenFileDescriptorCount());
         }
+        json.put("sockets_used", metrics.listeners().values().stream().mapToLong(each -> 1 + each.open()).sum())
+                .set("sockets_total", json.get("fd_total"));
         List.of("partitions", "enabled_plugins", "applications").forEach(json::putArray);
         return json;
     }

@@ -187,6 +187,8 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("send_oct", details.sentBytes())
                 .put("connected_at", connection.connectedMillis())
                 .put("type", "network");
+        json.putObject("recv_oct_details").put("rate", details.receiveRate());
+        json.putObject("send_oct_details").put("rate", details.sendRate());
         json.set("client_properties", ApiJson.map(details.properties()));
         return json;
     }

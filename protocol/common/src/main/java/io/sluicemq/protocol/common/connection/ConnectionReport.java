@@ -17,6 +17,7 @@ import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Describes a connection for the admin API: its negotiated parameters, and why it is blocked. */
@@ -25,6 +26,7 @@ public final class ConnectionReport {
 
     private static final long MAX_RETAINED_BYTES = 8192;
     private static final long VALUE_BYTES = 64;
+    private static final long MIN_SAMPLE_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final int[] otherWaits = new int[WaitReason.values().length];
     private Map<String, @Nullable Object> properties = Map.of();
@@ -32,7 +34,17 @@ public final class ConnectionReport {
     private long frameMax;
     private int heartbeatSeconds;
 
-    ConnectionReport() {}
+    private record Sample(long nanos, long receivedBytes, long sentBytes) {}
+
+    /** The start of the interval of the rates. Only a request takes a sample, so an idle connection costs nothing. */
+    private Sample earlier;
+
+    private Sample latest;
+
+    ConnectionReport(long nowNanos) {
+        latest = new Sample(nowNanos, 0, 0);
+        earlier = latest;
+    }
 
     /**
      * Records the client properties and returns those retained. The largest are omitted beyond 8 KiB of heap, because
@@ -125,12 +137,20 @@ public final class ConnectionReport {
             state = reason.isEmpty() ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.FLOW;
         }
         TransportConnection transport = connection.transport();
+        Sample now = new Sample(connection.loop().nanoTime(), transport.receivedBytes(), transport.sentBytes());
+        if (now.nanos - latest.nanos >= MIN_SAMPLE_NANOS) {
+            earlier = latest;
+            latest = now;
+        }
+        double seconds = Math.max(1, (now.nanos - earlier.nanos) / 1e9);
         return new ConnectionDetails(
                 transport.peer().address(),
                 state,
                 reason,
                 transport.receivedBytes(),
                 transport.sentBytes(),
+                (now.receivedBytes - earlier.receivedBytes) / seconds,
+                (now.sentBytes - earlier.sentBytes) / seconds,
                 properties,
                 channelMax,
                 frameMax,

@@ -69,7 +69,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private final ConnectionTurns turns;
     private final DeferredSettlementQueue lateSettlements;
     private final FramedOutput framed;
-    private final ConnectionReport report = new ConnectionReport();
+    private final ConnectionReport report;
 
     private Phase phase = Phase.HANDSHAKE;
     private Loop.Timer timeout;
@@ -98,6 +98,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     protected ProtocolConnection(TransportConnection transport, ConnectionLogger log, ConnectionLimits limits) {
         this.transport = transport;
         this.loop = transport.loop();
+        this.report = new ConnectionReport(loop.nanoTime());
         this.log = log;
         this.limits = limits;
         this.idle = new IdleMonitor(transport, this::sendHeartbeat, this::onSilence);
