@@ -218,6 +218,9 @@ final class CoreConnection extends ProtocolConnection {
             throw new MalformedPacketException("packet of type " + type + " before login");
         } else if (sessions.get(channel) instanceof CoreSession session) {
             session.onPacket(type, in); // credit can still arrive for a session that has closed
+        } else if (type == PacketType.CLOSE) {
+            // A client that reconnects does not restore a session that is closing, but still waits for this response.
+            packet(PacketType.NULL_RESPONSE, channel).end();
         }
     }
 

@@ -348,6 +348,13 @@ class CoreConnectionIT {
     }
 
     @Test
+    void shouldAnswerTheCloseOfASessionFromBeforeAReconnect() {
+        CoreWireClient client = open(AUTO_COMMIT);
+        client.channel++;
+        assertThat(client.call(client.packet(PacketType.CLOSE))).containsExactly(OK);
+    }
+
+    @Test
     void shouldIgnorePacketsForAClosedOrUnknownSession() {
         CoreWireClient client = open(AUTO_COMMIT);
         assertThat(client.call(client.packet(PacketType.CLOSE))).containsExactly(OK);
