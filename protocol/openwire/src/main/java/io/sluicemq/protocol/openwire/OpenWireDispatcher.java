@@ -109,7 +109,10 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
             }
             case AddProducer add -> inSession(add.id().session(), steps, session -> session.addProducer(add, steps));
             case AddConsumer add when DestinationAdvisories.serves(add.destination()) -> advisories.add(add, steps);
-            case AddConsumer add -> inSession(add.id().session(), steps, session -> session.addConsumer(add, steps));
+            case AddConsumer add -> {
+                transactions.onConsumerAdded(add.id().session());
+                inSession(add.id().session(), steps, session -> session.addConsumer(add, steps));
+            }
             case RemoveResource remove -> remove(remove, steps);
             case ChangeDestination change when change.add() -> destinations.create(change.destination(), steps);
             case ChangeDestination change -> destinations.delete(change.destination(), steps);

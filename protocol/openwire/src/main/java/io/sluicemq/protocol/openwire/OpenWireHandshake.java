@@ -44,6 +44,7 @@ final class OpenWireHandshake {
     private boolean currentClient;
     private String virtualHost = "/";
     private String product = "";
+    private boolean reconnected;
     private String connectionId = "";
     private String clientId = "";
     private String failoverId = "";
@@ -67,6 +68,10 @@ final class OpenWireHandshake {
 
     String clientId() {
         return clientId;
+    }
+
+    boolean hasReconnected() {
+        return reconnected;
     }
 
     /** Returns whether the client uses {@code failover:}, and so repeats its commands after it reconnects. */
@@ -160,6 +165,7 @@ final class OpenWireHandshake {
         }
         Consumer<String> authenticated = host -> {
             virtualHost = host;
+            reconnected = connect.reconnected();
             failoverId = sign(connectionId);
             if (connect.faultTolerant() && claim == null) {
                 claim = new FailoverRegistry.Key(host, login.user().id(), connectionId);

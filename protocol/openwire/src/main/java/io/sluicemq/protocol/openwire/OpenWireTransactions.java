@@ -38,6 +38,9 @@ import org.jspecify.annotations.Nullable;
 final class OpenWireTransactions {
     private static final int TRANSACTION_BYTES = 1024;
 
+    /** The session ID of a JMS ConnectionConsumer, through which a resource adapter receives its messages. */
+    private static final long NO_SESSION = -1;
+
     /** A client has about one incomplete branch for each session. */
     private static final int MAX_REPLAYED_BRANCHES = 256;
 
@@ -51,6 +54,7 @@ final class OpenWireTransactions {
     }
 
     private final OpenWireConnection connection;
+    private final LostAckDetector lostAcks = new LostAckDetector();
     private final Set<XaId> rollingBack = new HashSet<>(0);
     private final Map<Long, LocalWork> locals = new HashMap<>();
 
@@ -65,6 +69,12 @@ final class OpenWireTransactions {
 
     OpenWireTransactions(OpenWireConnection connection) {
         this.connection = connection;
+    }
+
+    void onConsumerAdded(long session) {
+        if (session == NO_SESSION && connection.handshake().hasReconnected()) {
+            lostAcks.onConnectionConsumerRestored();
+        }
     }
 
     boolean mayHaveOpen() {
@@ -109,6 +119,7 @@ final class OpenWireTransactions {
 
     /** Reuses the publisher of the latest branch, so that a send does not allocate one. */
     private XaPublisher xaPublisher(XaId xid) {
+        lostAcks.onSend(xid);
         if (latestBranch == null || !latestBranch.xid().equals(xid)) {
             latestBranch = new XaPublisher(xa(), xid);
         }
@@ -119,6 +130,7 @@ final class OpenWireTransactions {
     void acknowledge(TransactionKey key, List<Delivery> deliveries, Consumer<Rollback> restore) {
         if (key instanceof XaKey(XaId xid)) {
             acknowledges = true;
+            lostAcks.onAcknowledgement(xid);
             xa().acknowledge(xid, deliveries, prepared -> {
                 // An old client does not report its first rollback.
                 boolean known = !connection.handshake().isCurrentClient() && (!prepared || rollingBack.contains(xid));
@@ -137,6 +149,7 @@ final class OpenWireTransactions {
     void fail(TransactionKey key, String reason) {
         if (key instanceof XaKey(XaId xid) && connection.dispatcher().isOpen()) {
             acknowledges = true;
+            lostAcks.onAcknowledgement(xid);
             xa().fail(xid, reason);
         } else if (active(key) instanceof LocalWork local) {
             local.rollback(reason);
@@ -170,7 +183,12 @@ final class OpenWireTransactions {
             }
         };
         switch (step) {
-            case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
+            case BEGIN -> {
+                xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
+                if (!lostAcks.onBegin(xid)) {
+                    xa().fail(xid, "its client replayed too many branches");
+                }
+            }
             // After a failed end the client never resets its consumers, and repeats their messages in all later
             // branches. The prepare or commit reports a failed or unknown branch instead, as in ActiveMQ.
             case END -> end(xid, request.id(), () -> respond.accept(XaResult.OK));
@@ -194,6 +212,9 @@ final class OpenWireTransactions {
             return;
         }
         xa().end(xid, XaSession.EndMode.SUCCESS, _ -> {});
+        if (!lostAcks.onEnd(xid)) {
+            xa().fail(xid, "its acknowledgement was lost while the client reconnected");
+        }
         DuplicateId request = DuplicateId.sequence(connection.handshake().failoverId(), commandId);
         xa().detectReplay(xid, request, acknowledges, replay -> {
             if (replay && replayed.add(xid) && replayed.size() > MAX_REPLAYED_BRANCHES) {

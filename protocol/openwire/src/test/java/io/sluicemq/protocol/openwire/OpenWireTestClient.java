@@ -154,7 +154,7 @@ final class OpenWireTestClient {
 
     List<OpenWireReply> login(String password, String clientId, boolean failover) {
         return call(command(OpenWireType.CONNECTION_INFO).begin(OpenWireType.CONNECTION_ID).string("c").string(clientId)
-                .string(password).string(USER).zeros(4).bool(failover));
+                .string(password).string(USER).zeros(4).bool(failover).bool(false));
     }
 
     OpenWireTestClient open(String clientId, boolean failover) {

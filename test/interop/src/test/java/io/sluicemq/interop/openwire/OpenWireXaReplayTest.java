@@ -14,6 +14,8 @@ import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
+import jakarta.jms.ServerSession;
+import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
@@ -25,6 +27,7 @@ import java.util.Enumeration;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
@@ -162,6 +165,53 @@ class OpenWireXaReplayTest {
 
         ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         assertRolledBackAndRetry(xid, XAException.XA_RBINTEGRITY); // from the client itself
+    }
+
+    /** A resource adapter receives in this way. The client then does not notice that the acknowledgement is lost. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRollBackTheBranchOfAConnectionConsumerWhoseAcknowledgementWasLost(boolean restart) throws Exception {
+        Semaphore dispatched = new Semaphore(0);
+        session.setMessageListener(_ -> {});
+        connection.createConnectionConsumer(IN, null, () -> new ServerSession() {
+            @Override
+            public Session getSession() {
+                return session;
+            }
+
+            @Override
+            public void start() {
+                dispatched.release();
+            }
+        }, 1);
+        try (Connection direct = direct()) {
+            send(session(direct), IN, "request");
+        }
+        Xid xid = runInBranch(dispatched);
+        resource.recover(XAResource.TMSTARTRSCAN); // a round trip, after which no request is in flight
+        proxy.stall(true, false);
+        Future<?> ended = inBackground(() -> {
+            resource.end(xid, XAResource.TMSUCCESS);
+            return null;
+        });
+        InteropFixture.until("withheld", () -> proxy.withheldWrites() > 0);
+        reconnect(restart);
+        ended.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+
+        assertThatThrownBy(() -> resource.prepare(xid)).hasMessageContaining("acknowledgement was lost")
+                .hasFieldOrPropertyWithValue("errorCode", XAException.XA_RBROLLBACK);
+        Xid retry = runInBranch(dispatched);
+        send(session, OUT, "result");
+        resource.end(retry, XAResource.TMSUCCESS);
+        resource.commit(retry, true);
+        assertProcessedOnce();
+    }
+
+    private Xid runInBranch(Semaphore dispatched) throws Exception {
+        assertThat(dispatched.tryAcquire(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isTrue();
+        Xid xid = begin();
+        session.run();
+        return xid;
     }
 
     @Test

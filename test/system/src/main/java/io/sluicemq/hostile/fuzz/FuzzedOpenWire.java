@@ -46,7 +46,7 @@ final class FuzzedOpenWire implements FuzzedProtocol {
         return frames(
                 OpenWireFrames.wireFormat("1", 30_000),
                 out -> out.command(OpenWireType.CONNECTION_INFO).begin(OpenWireType.CONNECTION_ID).string("c")
-                        .string(null).string("guest").string("guest").zeros(4).bool(true),
+                        .string(null).string("guest").string("guest").zeros(4).bool(true).bool(true),
                 out -> out.command(OpenWireType.PRODUCER_INFO).producerId("c", ID).zeros(3).int32(4096));
     }
 

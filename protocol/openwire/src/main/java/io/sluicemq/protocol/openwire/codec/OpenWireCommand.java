@@ -45,7 +45,8 @@ public sealed interface OpenWireCommand {
     record NegotiateWireFormat(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
 
     record OpenConnection(
-            String connectionId, String clientId, String password, String user, boolean faultTolerant)
+            String connectionId, String clientId, String password, String user, boolean faultTolerant,
+            boolean reconnected)
             implements OpenWireCommand {}
 
     record AddSession(long session) implements OpenWireCommand {}

@@ -122,7 +122,7 @@ public final class OpenWireDecoder {
         String user = in.text();
         in.skipBrokerPath();
         in.skip(3); // brokerMasterConnector, manageable, clientMaster
-        return new OpenConnection(id, clientId, password, user, in.bool());
+        return new OpenConnection(id, clientId, password, user, in.bool(), in.bool());
     }
 
     private static OpenWireCommand addProducer(OpenWireReader in) {
