@@ -51,6 +51,8 @@ public enum Counter {
     UNROUTED("sluicemq_messages_unrouted_total", "Persistent messages that reached no queue."),
     DELIVERED("sluicemq_messages_delivered_total", "Messages delivered to consumers, including redeliveries."),
     REDELIVERED("sluicemq_messages_redelivered_total", "Messages redelivered to consumers."),
+    ANNOTATIONS_DROPPED("sluicemq_dead_letter_annotations_dropped_total",
+            "Dead letters to which a consumer's annotations could not be added."),
     DEAD_LETTERED("sluicemq_messages_dead_lettered_total",
             "Messages republished to a dead-letter exchange or address."),
     QUARANTINED("sluicemq_messages_quarantined_total",

@@ -2,6 +2,7 @@ package io.sluicemq.api.consumer;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
@@ -170,8 +171,8 @@ public interface Delivery {
         return null;
     }
 
-    /** Gives the dead-letter history the reason. Call on the {@link #origin}, just before rejecting it. */
-    default void explainRejection(String reason) {}
+    /** Adds a reason or annotations to the dead letter. Call on the {@link #origin}, just before rejecting it. */
+    default void explainRejection(RejectionDetails details) {}
 
     /** Marks it without counting a failure. Call on the {@link #origin}, just before releasing it. */
     default void markRedelivered() {}

@@ -166,6 +166,14 @@ public sealed class Message {
         return copyTo(new ChunkedMessage(this, chunks, prefix));
     }
 
+    /** Returns a copy with another header in the same format. */
+    public Message withHeader(byte[] bytes) {
+        return copyTo(
+                new Message(format, exchange, routingKey, extraKeys, bytes, body, durable, priority(), ttlMillis, null,
+                        deaths))
+                .withChunksOf(this);
+    }
+
     /** Returns a copy with a body on the heap. */
     public Message withBody(byte[] bytes) {
         return copyTo(new Message(this, bytes));

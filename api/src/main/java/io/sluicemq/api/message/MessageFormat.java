@@ -40,6 +40,17 @@ public interface MessageFormat {
     /** The application's headers: names and values as plain Java types; empty if there are none. */
     Map<String, @Nullable Object> headers(Message message);
 
+    /**
+     * Returns a header with added annotations, which replace those of the same name. A format without annotations adds
+     * them as application headers. The caller checks the result with {@link #isValidHeader}.
+     *
+     * @param annotations {@link PortableMessage} values whose names start with {@code x-}
+     * @return null if the format has no headers
+     */
+    default byte @Nullable [] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        return null;
+    }
+
     /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
     default List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
         return List.of();

@@ -45,7 +45,7 @@ final class DeadLetterHistory {
                     keysOf(message),
                     first ? message.format().originalExpiration(message) : null);
         }
-        after.addFirst(latest.withDescription(source.description())
+        after.addFirst(latest.withDescription(source.rejection().description())
                 .withArrivalAddress(message.arrivalAddress(source.queue().id())));
         return List.copyOf(after);
     }

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueRole;
@@ -88,11 +89,11 @@ public final class DeadLetterPublisher {
         return new DeadLetterSink() {
             @Override
             public void deadLetter(
-                    Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position,
+                    Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
                     int share,
                     @Nullable Completion completion) {
                 message.retainBody(); // the source may be uncharged before the target has the message
-                send(new SourceMessage(queue, message, reason, description, position, share, completion, true));
+                send(new SourceMessage(queue, message, reason, rejection, position, share, completion, true));
             }
 
             @Override

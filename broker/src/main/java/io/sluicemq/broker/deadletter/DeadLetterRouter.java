@@ -48,6 +48,9 @@ import org.slf4j.LoggerFactory;
 @LoopOwned
 final class DeadLetterRouter {
 
+    /** A message that circulates through a retry queue could otherwise grow without bound. */
+    private static final int MAX_ANNOTATED_HEADER_BYTES = 64 << 10;
+
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
 
     private final RoutingView host;
@@ -106,7 +109,7 @@ final class DeadLetterRouter {
         QueueOptions options = queue.options();
         RoutingTable<QueueProxy> table = host.table();
         // No user chose to discard a message that this or a linked broker refuses.
-        boolean refused = source.description() != null;
+        boolean refused = source.rejection().description() != null;
         if (!options.deadLetters(reason)) {
             // A reload removed the address, or recovery completes a committed rejection.
             if (refused) {
@@ -126,7 +129,7 @@ final class DeadLetterRouter {
         Message deadLetter = deferred
                 ? message.forwarded(message.path(), message.deaths()).publisherId(message.publisherId())
                         .scope(DeferralQueue.scopeOf(queue.name()))
-                : message.deadLettered(
+                : annotated(source).deadLettered(
                         requireNonNull(options.deadLetterExchange(reason)),
                         routingKey == null ? message.routingKey() : routingKey,
                         routingKey == null ? message.extraKeys() : List.of(),
@@ -152,6 +155,21 @@ final class DeadLetterRouter {
             chargeWork(queue, cost);
             submit.run();
         }
+    }
+
+    private Message annotated(SourceMessage source) {
+        Message message = source.message();
+        if (source.rejection().annotationBytes() == 0) {
+            return message;
+        }
+        byte[] header = message.headerBytes() > MAX_ANNOTATED_HEADER_BYTES
+                ? null
+                : message.format().annotate(message.header(), source.rejection().annotations().get());
+        if (header == null || !message.format().isValidHeader(header)) {
+            context.counters.add(Counter.ANNOTATIONS_DROPPED, 1);
+            return message;
+        }
+        return message.withHeader(header);
     }
 
     private void submit(SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, RoutingResult route,

@@ -84,7 +84,7 @@ final class HeldDeadLetters {
     }
 
     private SourceMessage charge(SourceMessage source, long sign) {
-        long delta = sign * source.message().memoryBytes();
+        long delta = sign * (source.message().memoryBytes() + source.rejection().annotationBytes());
         bytes += delta;
         context.memory.adjust(delta);
         return source;

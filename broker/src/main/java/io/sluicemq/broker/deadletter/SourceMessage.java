@@ -3,6 +3,7 @@ package io.sluicemq.broker.deadletter;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.Queue;
@@ -11,13 +12,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * A message that has left its queue and has not reached its dead-letter target.
  *
- * @param description a linked broker's reason for refusing the message, or null
  * @param position the journal position, or negative; the record is removed after the copy is appended
  * @param completion has one obligation met when the move is durable; may be null
  * @param charged whether the message still counts in its queue's accounts
  */
 record SourceMessage(
-        Queue queue, Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position,
+        Queue queue, Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
         int share,
         @Nullable Completion completion, boolean charged) {
 
@@ -30,10 +30,10 @@ record SourceMessage(
     }
 
     SourceMessage uncharged() {
-        return new SourceMessage(queue, message, reason, description, position, share, completion, false);
+        return new SourceMessage(queue, message, reason, rejection, position, share, completion, false);
     }
 
     SourceMessage withoutCompletion() {
-        return new SourceMessage(queue, message, reason, description, position, share, null, charged);
+        return new SourceMessage(queue, message, reason, rejection, position, share, null, charged);
     }
 }

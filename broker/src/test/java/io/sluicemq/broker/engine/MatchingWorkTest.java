@@ -11,6 +11,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -192,7 +193,7 @@ class MatchingWorkTest {
     private void refuseFirstMessage() {
         var delivery = client.gets("q");
         client.does(() -> {
-            delivery.explainRejection("refused");
+            delivery.explainRejection(RejectionDetails.of("refused"));
             delivery.settle(Outcome.REJECTED);
         });
     }

@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
@@ -305,7 +306,7 @@ public final class BridgeConsumer {
         if (cycle || links.queue.options().deadLetterExchange() == null) {
             return skip(entry);
         }
-        entry.refusal = refusal;
+        entry.rejection = RejectionDetails.of(refusal);
         return Outcome.REJECTED;
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RejectionDetails;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -12,12 +13,11 @@ public interface DeadLetterSink {
     /**
      * Republishes a message to the dead-letter exchange, and only then records its removal from the queue.
      *
-     * @param description a linked broker's reason for refusing the message, or null
      * @param position the original's journal position; negative if it has none
      * @param completion has one obligation met when the move is durable; may be null
      */
     void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position, int share,
+            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position, int share,
             @Nullable Completion completion);
 
     /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */

@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -73,8 +74,8 @@ public final class QueueEntry implements Delivery, Runnable {
     public boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     public QueueConsumer @Nullable [] refusedBy;
-    /** Why a client, this broker or a linked one refused it, for the dead-letter history; otherwise null. */
-    public @Nullable String refusal;
+    /** The reason and the annotations for its dead letter. */
+    public RejectionDetails rejection = RejectionDetails.NONE;
 
     /** Null while the message is ready or its redelivery is delayed. */
     public @Nullable QueueConsumer consumer;
@@ -357,8 +358,8 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
-    public void explainRejection(String reason) {
-        refusal = reason;
+    public void explainRejection(RejectionDetails details) {
+        rejection = details;
     }
 
     /** Returns whether it has a durable or transient record, so that paging it out needs no write. */

@@ -1,9 +1,11 @@
 package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
@@ -40,16 +42,17 @@ public final class DeadLetterBacklog {
      */
     public record WaitingDeadLetter(
             @Nullable Message message, long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge,
-            DeadLetterEvent.Reason reason, @Nullable String description, @Nullable Completion completion) {
+            DeadLetterEvent.Reason reason, RejectionDetails rejection, @Nullable Completion completion) {
 
         int memoryBytes() {
-            return message == null ? Message.OVERHEAD_BYTES : message.memoryBytes();
+            return (message == null ? Message.OVERHEAD_BYTES : message.memoryBytes()) + rejection.annotationBytes();
         }
     }
 
     private final QueueState queue;
     private final ArrayDeque<WaitingDeadLetter> waiting = new ArrayDeque<>(0);
     private long memoryBytes;
+    private long annotationBytes;
     /** Follows the number that the sink takes, because the rest of a batch must be read again. */
     private int batchSize = BATCH;
     /** Whether a task, read or retry is pending. */
@@ -75,7 +78,8 @@ public final class DeadLetterBacklog {
     public List<WaitingDeadLetter> all() {
         List<WaitingDeadLetter> all = new ArrayList<>();
         queue.deadLetters.blockedMessages().forEach(message -> all.add(new WaitingDeadLetter(
-                message, PagedIndex.IN_MEMORY, 0, message.sizeBytes(), null, DeadLetterEvent.Reason.EXPIRED, null,
+                message, PagedIndex.IN_MEMORY, 0, message.sizeBytes(), null, DeadLetterEvent.Reason.EXPIRED,
+                RejectionDetails.NONE,
                 null)));
         all.addAll(waiting);
         return all;
@@ -87,11 +91,11 @@ public final class DeadLetterBacklog {
 
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
     void add(
-            Message message, DeadLetterEvent.Reason reason, @Nullable String description, long location, int share,
+            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int share,
             @Nullable Completion completion) {
         if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
             queue.deadLetters.deadLetter(
-                    message, reason, description, releaseIfTransient(location, share), share, completion);
+                    message, reason, rejection, releaseIfTransient(location, share), share, completion);
             return;
         }
         boolean resident = message.hasContent() && memoryBytes + message.memoryBytes() <= freeBytes();
@@ -103,7 +107,8 @@ public final class DeadLetterBacklog {
             if (!resident) {
                 stored = position + PagedIndex.TRANSIENT;
                 storedShare = queue.journal.lastRecordBytes();
-                queue.journaled.addDeadLetter(DeadLetterMark.of(reason, description), 0, stored, storedShare,
+                queue.journaled.addDeadLetter(DeadLetterMark.of(reason, rejection.description()), 0, stored,
+                        storedShare,
                         message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
             }
         }
@@ -111,7 +116,17 @@ public final class DeadLetterBacklog {
             queue.counters().addPagedOut(message.memoryBytes());
         }
         append(new WaitingDeadLetter(resident ? message : null, stored, storedShare, message.sizeBytes(),
-                message.charge(), reason, description, completion));
+                message.charge(), reason, retain(rejection), completion));
+    }
+
+    /** Annotations cannot be paged out, so those beyond the queue's share of memory are dropped. */
+    private RejectionDetails retain(RejectionDetails rejection) {
+        if (rejection.annotationBytes() > 0 && annotationBytes > queue.memory.maxResidentBytes()) {
+            queue.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
+            return RejectionDetails.of(rejection.description());
+        }
+        annotationBytes += rejection.annotationBytes();
+        return rejection;
     }
 
     private void append(WaitingDeadLetter deadLetter) {
@@ -143,7 +158,7 @@ public final class DeadLetterBacklog {
                     entry.bodyBytes, entry.expiresAtMillis);
             queue.journaled.markDeadLetter(entry.location, (position, alreadyRecorded) -> {});
             append(new WaitingDeadLetter(null, entry.location, entry.share, entry.sizeBytes(), entry.charge,
-                    each.mark().reason(), each.mark().description(), null));
+                    each.mark().reason(), RejectionDetails.of(each.mark().description()), null));
         }
     }
 
@@ -170,9 +185,10 @@ public final class DeadLetterBacklog {
         WaitingDeadLetter first = waiting.getFirst();
         long position = releaseIfTransient(first.location, first.share);
         addMemory(-first.memoryBytes());
+        annotationBytes -= first.rejection.annotationBytes();
         queue.dequeue.correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        queue.deadLetters.deadLetter(message, first.reason, first.description, position, first.share,
+        queue.deadLetters.deadLetter(message, first.reason, first.rejection, position, first.share,
                 first.completion);
     }
 
@@ -182,6 +198,7 @@ public final class DeadLetterBacklog {
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
         queue.dequeue.removeFromJournal(location, first.share, false, first.completion);
         addMemory(-first.memoryBytes());
+        annotationBytes -= first.rejection.annotationBytes();
         queue.dequeue.releaseAccounts(first.sizeBytes, first.charge);
     }
 

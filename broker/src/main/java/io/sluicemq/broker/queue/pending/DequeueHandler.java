@@ -244,13 +244,14 @@ public final class DequeueHandler {
     private void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, @Nullable Completion completion) {
         Message message = entry.message;
         queue.journaled.addDeadLetter(
-                DeadLetterMark.of(reason, entry.refusal), queue.ready.level(message.priority()), entry.position,
+                DeadLetterMark.of(reason, entry.rejection.description()), queue.ready.level(message.priority()),
+                entry.position,
                 entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis);
         hasDeadLettered = true;
         queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, message, reason);
         boolean recorded = entry.isCommitted() || queue.options().deadLettersAtLeastOnce(reason);
         deadLetterBacklog.add(
-                message, reason, entry.refusal, entry.position, entry.share, recorded ? null : completion);
+                message, reason, entry.rejection, entry.position, entry.share, recorded ? null : completion);
         if (recorded) {
             recordDeadLetter(entry.position, completion);
         }

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
@@ -32,6 +33,13 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
     @Override
     public String name() {
         return "amqp-0-9-1";
+    }
+
+    @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        var editor = view(header).edit();
+        annotations.forEach((name, value) -> editor.setHeader(name, FieldValueConverter.toField(value, 1)));
+        return editor.build().bytes();
     }
 
     @Override

@@ -3,8 +3,12 @@ package io.sluicemq.protocol.amqp10;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.message.OutcomeAnnotations;
+import java.util.Map;
+import java.util.regex.Pattern;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Modified;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
@@ -13,6 +17,7 @@ import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +29,15 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 final class ConsumerDispositionHandler {
+
+    /** Each message of a range receives a copy of the annotations, so the messages share this many bytes. */
+    private static final int SHARED_ANNOTATION_BYTES = 32 << 10;
+
+    /** The size of the annotations that a range of any length may have. */
+    private static final int MIN_ANNOTATION_BYTES = 256;
+
+    /** The specification reserves the other names (part 3, §3.2.10). The length is that of a header in AMQP 0-9-1. */
+    private static final Pattern ANNOTATION_NAME = Pattern.compile("x-\\p{Print}{0,253}");
 
     private final ConsumerLink link;
 
@@ -65,7 +79,16 @@ final class ConsumerDispositionHandler {
             }
             return;
         }
-        Outcome outcome = outcome(isDiscard(state) ? new Rejected() : state);
+        Outcome outcome = outcome(state);
+        if (state instanceof Modified modified && isDiscard(modified)) {
+            try {
+                sent.delivery().origin().explainRejection(annotations(modified.getMessageAnnotations(), disposition));
+            } catch (Amqp10Exception e) {
+                link.detach(e);
+                return;
+            }
+            outcome = Outcome.REJECTED;
+        }
         if (disposition.getSettled()) {
             link.removeSettled(sent);
             sent.delivery().settle(outcome == null ? defaultOutcome() : outcome);
@@ -88,9 +111,24 @@ final class ConsumerDispositionHandler {
     }
 
     /** RabbitMQ's clients send {@code discard(annotations)} as modified, because rejected has no annotations. */
-    private boolean isDiscard(@Nullable DeliveryState state) {
-        return state instanceof Modified modified && modified.isUndeliverableHere()
+    private boolean isDiscard(Modified modified) {
+        return modified.isUndeliverableHere()
                 && modified.getMessageAnnotations() != null && link.connection().isRabbitMqClient();
+    }
+
+    private RejectionDetails annotations(Map<?, ?> annotations, Disposition range) throws Amqp10Exception {
+        if (!annotations.keySet().stream().allMatch(name -> ANNOTATION_NAME.matcher(String.valueOf(name)).matches())) {
+            throw Amqp10Exception.link(AmqpError.INVALID_FIELD,
+                    "the name of an annotation must start with 'x-' and have at most 255 ASCII characters");
+        }
+        byte[] encoded = link.connection().performatives().encode(annotations);
+        long messages = 1 + (range.hasLast() ? Integer.toUnsignedLong((int) (range.getLast() - range.getFirst())) : 0);
+        long limit = Math.max(MIN_ANNOTATION_BYTES, SHARED_ANNOTATION_BYTES / messages);
+        if (encoded.length > limit) {
+            throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED,
+                    "the annotations have " + encoded.length + " bytes, but the limit is " + limit);
+        }
+        return annotations.isEmpty() ? RejectionDetails.NONE : OutcomeAnnotations.of(encoded);
     }
 
     /** Returns null for a non-terminal state. */

@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -222,7 +223,7 @@ final class DeliveryTracker {
     void refuse(@Nullable Delivery delivery, String key, String reason) {
         connection.log().log(LogEvent.SESSION_ERROR, "Cannot deliver a message of topic '{}': {}", key, reason);
         if (delivery != null) {
-            delivery.origin().explainRejection(reason);
+            delivery.origin().explainRejection(RejectionDetails.of(reason));
         }
         settleLater(delivery, Outcome.UNDELIVERABLE);
     }

@@ -93,6 +93,14 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
     }
 
     @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        // A user property may repeat, and the first one counts.
+        ByteBuf out = Unpooled.buffer().writeBytes(header, 0, PROPERTIES_AT);
+        writeUserProperties(out, annotations);
+        return ByteBufUtil.getBytes(out.writeBytes(header, PROPERTIES_AT, header.length - PROPERTIES_AT));
+    }
+
+    @Override
     public boolean isValidHeader(byte[] header) {
         try {
             view(header);
@@ -182,7 +190,15 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
                 DataTypeCodec.writeBinary(out.writeByte(PacketProperties.CORRELATION_DATA), data);
             }
         }
-        source.headersWithAnnotations().forEach((name, value) -> {
+        writeUserProperties(out, source.headersWithAnnotations());
+        // Two messages with the same ID only exchange their packet identifiers, which QoS 1 allows.
+        long id = message.publishedMillis() * 31 + Arrays.hashCode(message.header());
+        byte[] header = header(message.durable() ? 1 : 0, false, 0, id | 1, ByteBufUtil.getBytes(out));
+        return new ForeignMessageCache.Converted<>(header, body);
+    }
+
+    private static void writeUserProperties(ByteBuf out, Map<String, @Nullable Object> headers) {
+        headers.forEach((name, value) -> {
             Object field = value instanceof Instant time
                     ? (Object) time.toEpochMilli()
                     : FieldValueConverter.toField(value, 1);
@@ -192,10 +208,6 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
                 writeStrings(out, PacketProperties.USER, name, Long.toString(number.value()));
             }
         });
-        // Two messages with the same ID only exchange their packet identifiers, which QoS 1 allows.
-        long id = message.publishedMillis() * 31 + Arrays.hashCode(message.header());
-        byte[] header = header(message.durable() ? 1 : 0, false, 0, id | 1, ByteBufUtil.getBytes(out));
-        return new ForeignMessageCache.Converted<>(header, body);
     }
 
     /** Omits a property that MQTT cannot represent. */

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.openwire;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
@@ -349,7 +350,7 @@ final class OpenWireConsumer {
                 completion.addPending();
             }
             if (outcome == Outcome.POISONED && poisonCause != null) {
-                sent.delivery.origin().explainRejection(poisonCause);
+                sent.delivery.origin().explainRejection(RejectionDetails.of(poisonCause));
             }
             sent.delivery.settle(outcome, completion);
         });

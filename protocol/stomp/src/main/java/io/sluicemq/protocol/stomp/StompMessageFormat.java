@@ -77,6 +77,15 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     }
 
     @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        StompHeader stored = view(header);
+        annotations.forEach((name, value) -> put(stored.headers(), name, value));
+        StringBuilder text = new StringBuilder().append(stored.text() ? TEXT : BYTES).append(stored.id()).append('\n');
+        stored.headers().forEach((name, value) -> StompVersion.V1_2.appendHeader(text, name, value));
+        return text.toString().getBytes(UTF_8);
+    }
+
+    @Override
     public boolean isValidHeader(byte[] header) {
         try {
             return StompSend.FRAME_HEADERS.stream().noneMatch(view(header).headers()::containsKey);

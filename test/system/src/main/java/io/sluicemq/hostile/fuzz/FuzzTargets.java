@@ -175,6 +175,7 @@ final class FuzzTargets {
         MessageFormat format = message.format();
         format.headers(message);
         format.group(message);
+        format.annotate(message.header(), Map.of("x-reason", "invalid"));
         format.originalExpiration(message);
         for (String name : List.of("n", "JMSMessageID", "JMSCorrelationID", "JMSTimestamp", "JMSExpiration",
                 "JMSXUserID")) {

@@ -30,6 +30,15 @@ public final class Amqp010MessageFormat extends JmsMessageFormat<TransferHeader>
     }
 
     @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        TransferHeader stored = view(header);
+        Map<String, @Nullable Object> headers = stored.headers().decode();
+        headers.putAll(annotations);
+        return TransferHeader.encode(stored.delivery().toBuilder(),
+                stored.properties().toBuilder().set("application-headers", headers));
+    }
+
+    @Override
     public boolean isValidHeader(byte[] bytes) {
         try {
             TransferHeader header = TransferHeader.of(bytes);

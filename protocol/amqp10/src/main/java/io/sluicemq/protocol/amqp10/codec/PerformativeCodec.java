@@ -97,6 +97,22 @@ public final class PerformativeCodec {
         return write(out, Amqp10FrameReader.TYPE_AMQP, channel, performative, encoder, encoderState, maxFrameBytes);
     }
 
+    /** Encodes a value of a performative that was read before, and validates the result like input. */
+    public byte[] encode(Object value) throws Amqp10Exception {
+        try (ProtonBuffer buffer = ProtonBufferAllocator.defaultAllocator().allocate()) {
+            encoder.writeObject(buffer, encoderState, value);
+            byte[] bytes = new byte[buffer.getReadableBytes()];
+            buffer.readBytes(bytes, 0, bytes.length);
+            validator.checkPerformative(bytes, 0, bytes.length);
+            return bytes;
+        } catch (MalformedMessageException | RuntimeException e) {
+            // The codec cannot write everything that it reads, such as an empty array of a described type.
+            throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "unsupported value: " + e.getMessage());
+        } finally {
+            encoderState.reset();
+        }
+    }
+
     public void writeSasl(ByteBuf out, SaslPerformative performative) {
         write(out, Amqp10FrameReader.TYPE_SASL, 0, performative, saslEncoder, saslEncoderState, Integer.MAX_VALUE);
     }

@@ -60,6 +60,11 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     }
 
     @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        return OutcomeAnnotations.merge(header, annotations);
+    }
+
+    @Override
     public boolean isValidHeader(byte[] header) {
         try {
             return new Amqp10MessageParser().read(header, 0, header.length).header().length == header.length;

@@ -28,6 +28,14 @@ public final class CoreMessageFormat extends JmsMessageFormat<CoreHeader> {
     }
 
     @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        CoreHeader stored = view(header);
+        Map<String, @Nullable Object> properties = stored.properties();
+        properties.putAll(annotations);
+        return stored.with(stored.expiration(), properties).bytes();
+    }
+
+    @Override
     public boolean isValidHeader(byte[] header) {
         try {
             return CoreHeader.read(new PacketReader(header), CoreDialect.ARTEMIS).bytes().length == header.length;

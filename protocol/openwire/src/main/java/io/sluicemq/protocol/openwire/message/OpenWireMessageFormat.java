@@ -27,6 +27,14 @@ public final class OpenWireMessageFormat extends JmsMessageFormat<OpenWireHeader
     }
 
     @Override
+    public byte[] annotate(byte[] header, Map<String, @Nullable Object> annotations) {
+        OpenWireHeader stored = view(header);
+        Map<String, @Nullable Object> properties = stored.properties();
+        properties.putAll(annotations);
+        return stored.withProperties(properties).bytes();
+    }
+
+    @Override
     public boolean isValidHeader(byte[] header) {
         try {
             new OpenWireHeader(header).validate();
