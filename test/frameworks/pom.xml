@@ -53,7 +53,4 @@
       <artifactId>slf4j-nop</artifactId>
     </dependency>
   </dependencies>
-  <build>
-    <sourceDirectory>java</sourceDirectory>
-  </build>
 </project>

@@ -1,1 +1,0 @@
-# The frameworks need no broker configuration.

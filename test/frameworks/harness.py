@@ -1,0 +1,108 @@
+"""The broker and the other processes of one application."""
+
+import base64
+import json
+import os
+import random
+import shutil
+import socket
+import subprocess
+import time
+import urllib.request
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+TIMEOUT_SECONDS = 90
+
+
+class CheckFailed(Exception):
+    pass
+
+
+def expect(condition, problem):
+    if not condition:
+        raise CheckFailed(problem)
+
+
+def free_ports(count):
+    """The ports are below the ephemeral range, so that no client takes one while the broker restarts."""
+    def is_free(port):
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) != 0
+
+    ports = filter(is_free, random.sample(range(20000, 30000), 100))
+    return [next(ports) for _ in range(count)]
+
+
+class Environment:
+    """A broker with default settings, and a directory for the data and logs. Leaving it stops every process."""
+
+    def __init__(self, name, launcher):
+        self.name = name
+        self.launcher = launcher
+        self.directory = HERE / "target" / "runs" / name
+        self.port, self.http_port = free_ports(2)
+        self.processes = {}
+        self.broker_starts = 0
+
+    def __enter__(self):
+        shutil.rmtree(self.directory, ignore_errors=True)
+        self.directory.mkdir(parents=True)
+        (self.directory / "events").touch()
+        return self
+
+    def __exit__(self, *_):
+        for name in list(self.processes):
+            self.kill(name)
+        shutil.rmtree(self.directory / "data", ignore_errors=True)
+
+    def passed(self, check):
+        print(f"ok   {self.name}: {check}", flush=True)
+
+    def variables(self, **more):
+        return {**os.environ, "BROKER": f"127.0.0.1:{self.port}", "PYTHONDONTWRITEBYTECODE": "1", **more}
+
+    def start(self, name, command, **variables):
+        with open(self.directory / f"{name}.log", "a") as log:
+            self.processes[name] = subprocess.Popen(
+                command, cwd=self.directory, env=self.variables(WORKER=name, **variables), text=True,
+                stdin=subprocess.PIPE, stdout=log, stderr=log)
+
+    def kill(self, name):
+        process = self.processes.pop(name)
+        process.kill()
+        process.wait()
+
+    def run(self, command, **variables):
+        """Runs a program that prints its own results."""
+        status = subprocess.run(command, cwd=self.directory, env=self.variables(**variables), timeout=600).returncode
+        expect(status == 0, f"{Path(command[0]).name} exited with status {status}")
+
+    def log(self, name):
+        return (self.directory / f"{name}.log").read_text(errors="replace")
+
+    def start_broker(self):
+        self.start("broker", [self.launcher, "serve", "--data", "data", "--port", str(self.port),
+                              "--set", f"http.port={self.http_port}"])
+        self.broker_starts += 1
+        self.wait_for("the broker's starts", lambda: self.log("broker").count("SluiceMQ ready"), self.broker_starts)
+
+    def wait_for(self, subject, observe, expected, interval=0.2, timeout=TIMEOUT_SECONDS):
+        deadline = time.monotonic() + timeout
+        while (actual := observe()) != expected:
+            for name, process in self.processes.items():
+                expect(process.poll() is None, f"{name} exited with status {process.returncode}")
+            expect(time.monotonic() < deadline, f"timeout waiting for {subject}: expected {expected}, but got {actual}")
+            time.sleep(interval)
+
+    def api(self, path, body=None, method=None):
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self.http_port}/api/{path}", None if body is None else json.dumps(body).encode(),
+            {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"},
+            method=method)
+        with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:
+            return json.loads(response.read() or "null")
+
+    def queues(self, field):
+        """Returns one field of every queue, by the queue's name."""
+        return {queue["name"]: queue[field] for queue in self.api("queues")}
