@@ -3,6 +3,7 @@
 import functools
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -71,10 +72,7 @@ class Celery(WorkerScenario):
 
 class Oslo(WorkerScenario):
     client = "client"
-
-    def __init__(self, environment, configuration=None):
-        super().__init__(environment)
-        self.options = ["--config-file", HERE / "workers" / configuration] if configuration else []
+    options = []
 
     def is_reply_queue(self, name):
         return name.startswith("reply_")
@@ -88,6 +86,33 @@ class Oslo(WorkerScenario):
     def before_kill(self):
         # The default queues are not durable. A server acknowledges a task when one of its 64 threads starts it.
         self.await_depth(self.queue, 0)
+
+
+class OsloStreams(Oslo):
+    options = ["--config-file", HERE / "workers/kolla.conf"]
+
+    def run(self):
+        try:
+            super().run()
+        finally:
+            Path("/dev/shm/sluicemq-frameworks_oslo_worker.py_qmanager").unlink(missing_ok=True)
+
+    def before_kill(self):
+        self.environment.processes[WORKERS[0]].send_signal(signal.SIGSTOP)
+
+    def after_restart(self, tasks):
+        super().after_restart(tasks)
+        missed = [f"missed-{n}" for n in range(5)]
+        self.command("broadcast", missed)
+        self.environment.processes[WORKERS[0]].send_signal(signal.SIGCONT)
+        for broadcast in missed:
+            self.await_all_workers("heard", [broadcast])
+
+    def check_results(self):
+        expect(self.environment.queues("type").get("tasks_fanout") == "stream", "the fan-out does not use a stream")
+        repeated = [event for event, count in Counter(self.events("heard")).items() if count > 1]
+        expect(not repeated, f"repeated broadcasts: {repeated}")
+        self.environment.passed("each worker continues at its offset, and receives the broadcasts that it missed")
 
 
 class Rascal(WorkerScenario):
@@ -259,6 +284,7 @@ APPLICATIONS = {
     "wildfly-activemq": workers(WildFly, "activemq"),
     "celery": workers(Celery),
     "oslo": workers(Oslo),
+    "oslo-streams": workers(OsloStreams),
     "rascal": workers(Rascal),
     "spring-amqp": workers(Spring, "rabbitmq"),
     "spring-qpid": workers(Spring, "qpid"),

@@ -9,6 +9,7 @@ import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.Session;
+import jakarta.jms.TemporaryQueue;
 import jakarta.jms.TextMessage;
 
 @Stateless
@@ -30,12 +31,14 @@ public class Sender {
         try (Connection connection = pool.createConnection()) {
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
             Message request = session.createTextMessage(text);
-            Destination replies = session.createTemporaryQueue();
+            TemporaryQueue replies = session.createTemporaryQueue();
             request.setJMSReplyTo(replies);
             session.createProducer(Jndi.lookUp("jms/requests")).send(request);
             connection.start();
             try (var consumer = session.createConsumer(replies)) {
                 return consumer.receive(WorkerEvents.REPLY_TIMEOUT_MILLIS) instanceof TextMessage reply ? reply.getText() : null;
+            } finally {
+                replies.delete(); // the pooled connection stays open
             }
         } catch (JMSException e) {
             throw new EJBException(e);
