@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -66,7 +67,7 @@ public final class Main implements Runnable, LocalBrokerLocator {
 
     private static final List<Section> SECTIONS = List.of(
             Section.of("Run a broker", "serve", "demo", "config", "reload", "import"),
-            Section.of("Inspect and diagnose", "status", "get", "describe", "top", "why"),
+            Section.of("Inspect and diagnose", "status", "get", "describe", "top", "why", "route"),
             Section.of("Send and receive", "send", "receive", "subscribe", "request"),
             Section.of("Manage resources", "declare", "delete", "limit", "pause", "resume", "close", "xa"),
             Section.of("Manage stored messages",
@@ -130,6 +131,7 @@ public final class Main implements Runnable, LocalBrokerLocator {
             case "describe" -> new DescribeCommand();
             case "top" -> new TopCommand();
             case "why" -> new WhyBlockedCommand();
+            case "route" -> new RouteCommand();
             case "declare" -> new DeclareCommand();
             case "delete" -> new DeleteCommand();
             case "send" -> new SendCommand();

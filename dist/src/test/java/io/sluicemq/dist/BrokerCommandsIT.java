@@ -271,14 +271,17 @@ class BrokerCommandsIT {
             String[] bySocket = java.util.Arrays.copyOf(why, why.length + 2);
             bySocket[why.length] = "--data";
             bySocket[why.length + 1] = data;
-            assertThat(shell.runOk(why).out()).isEqualTo(InProcessCli.plain(bySocket).out()).isNotEmpty();
+            // The later paragraphs contain rates and ages, which change between two requests.
+            assertThat(shell.runOk(why).out().strip().split("\\R\\R")[0])
+                    .isEqualTo(InProcessCli.plain(bySocket).out().strip().split("\\R\\R")[0]).isNotEmpty();
         }
         assertThat(shell.runOk("why").out()).contains("queue narrow in virtual host /: no producers blocked");
         assertThat(shell.runOk("why", "narrow").out()).contains("delivery paused by an operator");
         JsonNode json = shell.runOk("why", "-o", "json").json();
         JsonNode same = InProcessCli.plain("why", "-o", "json", "--data", data).json();
         assertThat(json.path("addresses").get(0).path("limits").path("max_messages").asInt()).isEqualTo(2);
-        assertThat(json).isEqualTo(same);
+        assertThat(json.path("addresses")).isEqualTo(same.path("addresses"));
+        assertThat(json.propertyNames()).containsExactlyElementsOf(same.propertyNames());
         assertThat(shell.run("why", "--data", data).code()).isEqualTo(2);
     }
 

@@ -30,6 +30,8 @@ public interface BrokerAdmin extends MessageAdmin {
 
     // ---- queries
 
+    DiagnosticsAdmin diagnostics();
+
     CompletableFuture<BrokerOverview> overview();
 
     /** Collects all metrics. Visits every queue, so call it at most a few times per second. */

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.admin.DiagnosticsAdmin;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AddressDescriptor;
@@ -121,6 +122,11 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     // ---- queries
+
+    @Override
+    public DiagnosticsAdmin diagnostics() {
+        return new EngineDiagnostics(this::host, contexts, actions);
+    }
 
     @Override
     public CompletableFuture<BrokerOverview> overview() {

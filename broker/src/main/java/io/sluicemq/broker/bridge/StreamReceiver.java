@@ -467,7 +467,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             RoutingResult all = requireNonNull(route);
             RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
             if (queue != null && matching.size() == 0 && message.durable()) {
-                session.context().metrics.onUnrouted(host.name(), message);
+                session.context().metrics.onUnrouted(host.name(), session, message);
             }
             session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);
             seal();

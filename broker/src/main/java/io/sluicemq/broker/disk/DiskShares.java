@@ -98,6 +98,11 @@ final class DiskShares {
         return usedBytes > capacityBytes / 2;
     }
 
+    /** Estimates how many more message bytes a holder can store while the others stay as they are. */
+    long remainingMessageBytes(Holder holder, long messageBytes) {
+        return (long) (Math.max(0, headroom(holder, charge(messageBytes))) / overheadFactor);
+    }
+
     private long headroom(Holder holder, long charge) {
         return SharingRule.headroom(
                 holder, freeBytes(), each -> each.equals(holder) ? charge : charges.getOrDefault(each, 0L));

@@ -86,6 +86,11 @@ public final class LoopDiskTracker {
         }
     }
 
+    /** Estimates the message bytes that a queue can add until it reaches its share; -1 if the disk has no limit. */
+    public long remainingBytes(Queue queue) {
+        return shares.capacityBytes == 0 ? -1 : shares.remainingMessageBytes(queue.holder(), storedBytes(queue));
+    }
+
     /** Returns the journal's free capacity at the last sample. */
     public long freeBytes() {
         return shares.freeBytes();

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.metrics;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.admin.Counter;
@@ -32,6 +33,7 @@ public final class LoopMetrics {
     public final Histogram blockedNanos = Histogram.ofWaitTimes();
     public final SlowConsumerReporter slowConsumers;
     public final UnroutedMessageCounter unrouted = new UnroutedMessageCounter();
+    public final UnroutedProducerLog unroutedProducers = new UnroutedProducerLog();
     public final Map<String, ProtocolCounters> protocols = new HashMap<>();
 
     private final Loop loop;
@@ -78,12 +80,17 @@ public final class LoopMetrics {
         episodes.removeVirtualHost(name);
         history.removeVirtualHost(name);
         unrouted.removeVirtualHost(name);
+        unroutedProducers.removeVirtualHost(name);
     }
 
-    /** Counts a persistent message that reached no queue. */
-    public void onUnrouted(String virtualHost, Message message) {
-        counters.increment(Counter.UNROUTED);
-        unrouted.count(virtualHost, message, loop.currentTimeMillis());
+    /** Records a message that reached no queue. Only persistent ones count in the metrics. */
+    public void onUnrouted(String virtualHost, ConnectionIdentity producer, Message message) {
+        long nowMillis = loop.currentTimeMillis();
+        unroutedProducers.onUnrouted(virtualHost, producer, message, nowMillis);
+        if (message.durable()) {
+            counters.increment(Counter.UNROUTED);
+            unrouted.count(virtualHost, message, nowMillis);
+        }
     }
 
     public ProtocolCounters protocol(String name) {

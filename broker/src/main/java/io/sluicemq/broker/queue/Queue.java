@@ -86,6 +86,11 @@ public final class Queue {
         return parts.stream;
     }
 
+    /** Returns an analysis of the current state, which is valid until the queue changes. */
+    public BacklogAnalysis backlog() {
+        return new BacklogAnalysis(parts);
+    }
+
     public QueuePersistence persistence() {
         return persistence;
     }

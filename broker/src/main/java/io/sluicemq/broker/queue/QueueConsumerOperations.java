@@ -73,6 +73,9 @@ public final class QueueConsumerOperations {
         setOfflineTopics(_ -> true); // the subscriptions may change from now on
         queue.slowConsumers.onConsumerAdded(consumer);
         count(consumer, 1);
+        if (queue.ready.size() > 0) {
+            queue.counters(); // requests a sample, which notices a consumer that never takes a message
+        }
         queue.expiryTimer.stop();
         return null;
     }

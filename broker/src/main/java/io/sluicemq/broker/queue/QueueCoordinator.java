@@ -95,6 +95,9 @@ final class QueueCoordinator extends QueueState {
     /** Null until the queue first changes. */
     @Nullable
     TrafficSeries traffic;
+    /** Null if the queue was empty at the latest sample and has not changed since. */
+    @Nullable
+    BacklogTrend trend;
 
     final QueueHost host;
     private boolean trafficChanged;
@@ -196,9 +199,15 @@ final class QueueCoordinator extends QueueState {
 
     private void onTrafficChanged() {
         trafficChanged = true;
+        if (trend == null) {
+            trend = new BacklogTrend(this);
+        }
         if (traffic == null) {
             traffic = new TrafficSeries(account().virtualHost(), () -> {
                 trafficChanged = false;
+                if (trend != null && !trend.sample(this)) {
+                    trend = null;
+                }
                 return rates.totalsWith(ready.size(), facade.gauges().unsettled());
             });
         }

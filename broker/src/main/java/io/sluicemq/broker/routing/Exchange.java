@@ -43,8 +43,7 @@ public final class Exchange<Q> {
         return new Exchange<>(spec, bindings, exchangeBindings, index, filtered, other);
     }
 
-    @Nullable
-    String alternate() {
+    public @Nullable String alternate() {
         return alternate;
     }
 

@@ -81,6 +81,7 @@ public final class SessionProducers
     private @Nullable ManagementRequests requests;
     private @Nullable PredecessorBarrier barrier;
     private boolean countsUnrouted = true;
+    private boolean hadUnrouted;
 
     SessionProducers(
             ServerSession session, SessionSpec spec, SessionRegistry registry, SessionBudget budget,
@@ -415,9 +416,13 @@ public final class SessionProducers
         if (route.size() > 0 && message.duplicateId() != null) {
             publisher.duplicates.scope(message, route, session.user());
         }
-        if (route.size() == 0 && message.durable() && countsUnrouted) {
-            context.metrics.onUnrouted(host.name(), message);
-        } else if (route.size() > 1) {
+        if (route.size() == 0 && countsUnrouted) {
+            hadUnrouted = true;
+            context.metrics.onUnrouted(host.name(), session, message);
+        } else if (hadUnrouted) {
+            context.metrics.unroutedProducers.onRouted(host.name(), session, message);
+        }
+        if (route.size() > 1) {
             budget.chargeFanOut(route.size());
         }
         alarm.onPublish(route, message.durable());

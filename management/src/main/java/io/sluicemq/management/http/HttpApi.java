@@ -1,5 +1,6 @@
 package io.sluicemq.management.http;
 
+import io.sluicemq.management.http.resource.RoutePreviewHttpRoutes;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
@@ -133,6 +134,7 @@ public final class HttpApi {
         routes.addAll(new AddressHttpRoutes(broker).routes());
         routes.addAll(new TopicHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new ExchangeHttpRoutes(broker, server.provisioning()).routes());
+        routes.addAll(new RoutePreviewHttpRoutes(broker).routes());
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());
         BridgeHttpRoutes links = new BridgeHttpRoutes(broker, server);

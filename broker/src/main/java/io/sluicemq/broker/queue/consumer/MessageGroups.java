@@ -71,7 +71,11 @@ public final class MessageGroups {
     }
 
     private @Nullable QueueConsumer ownerOf(QueueEntry entry) {
-        return entry.group() instanceof String group && find(group) instanceof Assignment found ? found.owner : null;
+        return entry.group() instanceof String group ? ownerOf(group) : null;
+    }
+
+    public @Nullable QueueConsumer ownerOf(String group) {
+        return find(group) instanceof Assignment found ? found.owner : null;
     }
 
     /** Returns whether any resident ready message belongs to a group. */

@@ -24,6 +24,8 @@ public final class AckHandler {
 
     /** The count saturates here, so that it neither overflows nor reaches values that the journal reserves. */
     private static final int MAX_DELIVERY_COUNT = 1 << 30;
+    /** Fewer failures of one message are normal when consumers restart with prefetched messages. */
+    private static final int LOOP_FAILURES = 3;
 
     private final QueueState queue;
     private final ExpiryScheduler expiry;
@@ -76,6 +78,9 @@ public final class AckHandler {
         boolean failed = outcome == Outcome.REQUEUED || outcome == Outcome.REQUEUED_ELSEWHERE;
         boolean requeued = removal == null && (!failed || countFailure(entry, completion));
         if (requeued) {
+            if (failed ? entry.deliveryCount >= LOOP_FAILURES : !consumer.hasEnded() && !consumer.isStopped()) {
+                queue.rates.countRetried();
+            }
             if (isUndeliverableHere(outcome)) {
                 queue.undeliverable.add(entry, consumer);
             }

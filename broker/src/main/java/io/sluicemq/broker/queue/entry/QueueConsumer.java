@@ -71,6 +71,9 @@ public final class QueueConsumer {
     /** The most credit that the client has granted at once. */
     private long largestGrant;
     private long deliveredAtSettlement;
+    /** The {@link #progress} at the latest sample, and the time of the first sample with that value. */
+    private long sampledProgress = -1;
+    private long sampledNanos;
 
     /** How many of its deliveries an open transaction has acknowledged; 0 for a small transaction. */
     public int uncommitted;
@@ -361,6 +364,29 @@ public final class QueueConsumer {
         if (stoppedByLimit && listener != null) {
             listener.onStopped(true);
         }
+    }
+
+    /** Estimates how many messages a consumer without free credit accepts at a time; 0 if that is unknown. */
+    public long effectivePrefetch() {
+        return isPresettled() ? largestGrant : Math.max(1, unsettled);
+    }
+
+    /** Returns a value that changes with each settlement, or -1 while the consumer only waits for messages. */
+    private long progress() {
+        return unsettled > 0 ? 2 * settledMessages + 1 : freeCredit(1) > 0 ? -1 : 2 * settledMessages;
+    }
+
+    /** Call periodically while the queue changes, so that deliveries need not read a clock. */
+    public void sampleProgress(long nowNanos) {
+        if (progress() != sampledProgress) {
+            sampledProgress = progress();
+            sampledNanos = nowNanos;
+        }
+    }
+
+    /** Returns a lower bound of the time for which it has held or refused messages without settling one. */
+    public long nanosWithoutProgress(long nowNanos) {
+        return sampledProgress >= 0 && progress() == sampledProgress ? nowNanos - sampledNanos : 0;
     }
 
     public int limitChanges() {

@@ -57,6 +57,7 @@ public final class DequeueHandler {
     public void countRemoved(RemovalReason reason, long messages) {
         removals.add(reason, messages);
         queue.counters().addRemoved(reason, messages);
+        queue.rates.countRemoved(messages);
     }
 
     /**

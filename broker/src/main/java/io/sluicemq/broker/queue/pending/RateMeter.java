@@ -15,6 +15,8 @@ public final class RateMeter {
     private long in;
     private long out;
     private long acknowledged;
+    private long removed;
+    private long retried;
 
     private Totals earlier;
     private Totals later;
@@ -39,6 +41,27 @@ public final class RateMeter {
     /** Returns the number of messages that came in or were recovered. */
     public long enqueued() {
         return recovered + in;
+    }
+
+    public long in() {
+        return in;
+    }
+
+    void countRemoved(long messages) {
+        removed += messages;
+    }
+
+    public long removed() {
+        return removed;
+    }
+
+    /** Counts a requeue that may be part of a redelivery loop. */
+    public void countRetried() {
+        retried++;
+    }
+
+    public long retried() {
+        return retried;
     }
 
     public void countOut() {

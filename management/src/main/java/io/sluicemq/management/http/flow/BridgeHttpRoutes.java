@@ -84,10 +84,11 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         return ApiResponse.of(ApiJson.object().put("released", released));
     }
 
-    /** Adds the links of the reported addresses and of the subject; without a subject, also all blocked links. */
-    void explain(ApiRequest call, List<AddressView> addresses, ObjectNode why) {
+    /** Adds the links of the reported queues and of the subject; without a subject, also all blocked links. */
+    void explain(ApiRequest call, List<AddressView> addresses, List<IncidentReport.Backlog> backlogs, ObjectNode why) {
         String subject = call.query("subject");
         Set<List<String>> queues = new HashSet<>();
+        backlogs.forEach(each -> queues.add(List.of(each.virtualHost(), each.queue())));
         addresses.forEach(
                 address -> address.queues().forEach(queue -> queues.add(List.of(address.virtualHost(), queue.name()))));
         append(call, why, row -> queues.contains(List.of(row.virtualHost(), row.queue()))

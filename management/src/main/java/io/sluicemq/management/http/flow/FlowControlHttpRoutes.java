@@ -66,10 +66,10 @@ public record FlowControlHttpRoutes(
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
-                        "Addresses that are full or have blocked producers, waiting connections and any alarm",
+                        "Blocked producers, full addresses, growing queues, unrouted messages and any alarm",
                         this::why)
                         .with("subject", "string",
-                                "an address name, or part of a blocked client's ID, user or address")
+                                "a queue, exchange, topic or link, or part of a client's ID, user or address")
                         .with("resources", "boolean",
                                 "include the shared resources of which no holder is at its limit"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
@@ -150,6 +150,7 @@ public record FlowControlHttpRoutes(
             ObjectNode report = new AddressReport(List.of(), 0, null).toJson();
             report.putArray("links");
             report.putArray("waits");
+            report.setAll(RecordJson.write(new IncidentReport(List.of(), List.of(), 0, List.of(), 0)));
             return withResources(call, report.put("cluster", e.getMessage()));
         }
     }
@@ -165,7 +166,9 @@ public record FlowControlHttpRoutes(
         String subject = call.query("subject");
         int omitted = 0;
         List<AddressView> found;
+        IncidentCollector incidents = new IncidentCollector(broker, server, call, call.visibleVirtualHosts(), subject);
         if (subject == null) {
+            incidents.addIncidents(snapshots.incidents(call));
             // Consoles poll this route, so only the admin socket gets more than the short, cached list.
             BackpressureView pressure = call.isFromAdminSocket()
                     ? call.await(broker.backpressure(ListPaginator.MAX_UNPAGED))
@@ -175,7 +178,8 @@ public record FlowControlHttpRoutes(
                     .mapToInt(each -> pressure.omitted().getOrDefault(each, 0))
                     .sum();
         } else {
-            found = findBySubject(call, subject);
+            incidents.follow(subject);
+            found = findBySubject(call, subject, incidents);
         }
         List<AddressView> visible = found.stream()
                 .filter(each -> call.canAccess(each.virtualHost()))
@@ -192,7 +196,10 @@ public record FlowControlHttpRoutes(
                 .filter(each -> call.canAccess(each.virtualHost()))
                 .filter(each -> subject == null || each.label().contains(subject))
                 .toList()).toJson());
-        links.explain(call, visible, report);
+        incidents.addBlocking(visible);
+        IncidentReport explained = incidents.report();
+        report.setAll(RecordJson.write(explained));
+        links.explain(call, visible, explained.backlogs(), report);
         return report;
     }
 
@@ -202,14 +209,14 @@ public record FlowControlHttpRoutes(
                 .toList();
     }
 
-    /** Returns addresses named {@code subject} and addresses that block a connection whose name contains it. */
-    private List<AddressView> findBySubject(ApiRequest call, String subject) {
+    /** Returns addresses named {@code subject} and those that block its route or a client whose name contains it. */
+    private List<AddressView> findBySubject(ApiRequest call, String subject, IncidentCollector route) {
         CompletableFuture<List<AddressView>> named = broker.addresses(null, subject, false);
         CompletableFuture<List<AddressView>> blocked = broker.addresses(null, null, true);
         List<AddressView> found = new ArrayList<>(call.await(named));
         call.await(blocked).stream()
                 .filter(each -> !each.address().equals(subject))
-                .filter(each -> each.blockedProducers().stream()
+                .filter(each -> route.isLimitedBy(each) || each.blockedProducers().stream()
                         .anyMatch(producer -> producer.client().contains(subject)))
                 .forEach(found::add);
         return found;

@@ -114,6 +114,10 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         QueueHealth health = QueueHealth.of(call, links.server());
 
         ObjectNode json = ApiJson.object();
+        IncidentCollector incidents = new IncidentCollector(broker, links.server(), call, hosts, null);
+        shown.stream().filter(each -> each.incident() != null).forEach(each -> incidents.add(each.descriptor()));
+        incidents.addBlocking(blocked);
+        json.setAll(RecordJson.write(incidents.report()));
         ArrayNode queueRows = json.putArray("queues");
         shown.forEach(each -> queueRows.add(json(each, health)));
         ArrayNode exchangeRows = json.putArray("exchanges");
@@ -307,7 +311,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 .forEach(each -> active.add(new NodeId(each.virtualHost(), each.address())));
         connections.forEach(each -> each.details().channels().stream()
                 .flatMap(channel -> channel.targets().stream())
-                .filter(target -> kindOf(target).equals("topic"))
+                .filter(target -> kindOf(target.exchange()).equals("topic"))
                 .forEach(target -> active.add(new NodeId(each.virtualHost(), target.routingKey()))));
         return queues.stream()
                 .flatMap(queue -> topicKeys(queue).stream().flatMap(key -> {
@@ -337,10 +341,8 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         }
     }
 
-    private static String kindOf(ConnectionDetails.Target target) {
-        return target.exchange().isEmpty()
-                ? "queue"
-                : target.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? "topic" : "exchange";
+    static String kindOf(String exchange) {
+        return exchange.isEmpty() ? "queue" : exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? "topic" : "exchange";
     }
 
     /** Returns false if the exchange does not exist or the map is full. */
@@ -415,7 +417,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         for (ConnectionView connection : connections) {
             for (ConnectionDetails.Channel channel : connection.details().channels()) {
                 for (ConnectionDetails.Target target : channel.targets()) {
-                    String kind = kindOf(target);
+                    String kind = kindOf(target.exchange());
                     NodeId node = new NodeId(
                             connection.virtualHost(),
                             kind.equals("exchange") ? target.exchange() : target.routingKey());

@@ -70,7 +70,7 @@ public record AddressHttpRoutes(BrokerAdmin broker) {
                 .collect(Collectors.toSet()));
     }
 
-    private static RoutingType routingType(String text) {
+    static RoutingType routingType(String text) {
         return Stream.of(RoutingType.values())
                 .filter(type -> type.label().equals(text))
                 .findFirst()

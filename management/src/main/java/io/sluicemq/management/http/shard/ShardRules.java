@@ -54,7 +54,7 @@ public final class ShardRules {
         DETAIL("GET ((queues|topics|subscriptions)/_/_|why)"),
 
         SUM("GET (overview|vhosts(/_)?|flow|history(/_/_)?|why/history|unrouted|addresses/_/_/routing"
-                + "|queues/_/_/bindings|exchanges/_/_/bindings/source)"),
+                + "|route/_/_|queues/_/_/bindings|exchanges/_/_/bindings/source)"),
 
         /** An array of what belongs to one shard. */
         ROWS("GET (addresses/_/_|events|operations/_|connections/_/channels)"),
@@ -95,7 +95,7 @@ public final class ShardRules {
     private static final Set<String> PART_FIELDS = Set.of("state", "problems", "messages", "messages_ready",
             "messages_unacknowledged", "messages_delayed", "message_bytes", "oldest_message_age_ms", "consumers",
             "producers", "waiting_producers", "used_bytes", "used_messages", "message_stats", "resource_alarm",
-            "cluster", "shard_problems", "omitted", "links_omitted");
+            "cluster", "shard_problems", "omitted", "links_omitted", "backlogs_omitted", "unrouted_omitted");
 
     /** Each holds the sort keys of a whole list. */
     private final Semaphore lists = new Semaphore(4, true);

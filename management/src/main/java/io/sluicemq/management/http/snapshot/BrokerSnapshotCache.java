@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.snapshot;
 
+import io.sluicemq.api.admin.BacklogView;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -44,6 +45,8 @@ public final class BrokerSnapshotCache {
     private final SingleFlightCache<List<Subscription>> subscriptions = new SingleFlightCache<>(System::nanoTime);
     private final Map<String, SingleFlightCache<List<SortEntry>>> sortEntries = new ConcurrentHashMap<>();
     private final Map<String, SingleFlightCache<VirtualHostTotals>> totals = new ConcurrentHashMap<>();
+    private final SingleFlightCache<Map<String, BacklogView.Ranking>> incidents =
+            new SingleFlightCache<>(System::nanoTime);
     private volatile int connectionsSeen;
 
     public record SortEntry(QueueDescriptor info, Comparable<?> key) {}
@@ -164,6 +167,11 @@ public final class BrokerSnapshotCache {
         return get(call, hasManyQueues(), pressure, () -> call.await(broker.backpressure(MAX_TOP_QUEUES)));
     }
 
+    /** Returns the backlogs that are incidents, by virtual host. */
+    public Map<String, BacklogView.Ranking> incidents(ApiRequest call) {
+        return get(call, hasManyQueues(), incidents, () -> call.await(broker.diagnostics().incidents()));
+    }
+
     public List<AddressView> addresses(ApiRequest call) {
         return get(call, hasManyQueues(), addresses, () -> call.await(broker.addresses(null, null, false)));
     }
@@ -176,9 +184,10 @@ public final class BrokerSnapshotCache {
         });
     }
 
-    /** Orders queues with blocked producers first, then nearly full ones, then by throughput and depth. */
+    /** Orders queues with blocked producers first, then incidents, nearly full ones, then by throughput and depth. */
     public static final Comparator<QueueView> BY_RELEVANCE =
             Comparator.comparing((QueueView each) -> each.blockedProducers() == 0)
+                    .thenComparing(each -> each.incident() == null)
                     .thenComparing(each -> -nearlyFull(each))
                     .thenComparing(each -> -throughput(each.rates()))
                     .thenComparing(each -> -each.messages())

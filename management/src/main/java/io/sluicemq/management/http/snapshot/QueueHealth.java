@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.snapshot;
 
+import io.sluicemq.api.admin.BacklogCause;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -18,9 +19,6 @@ import java.util.TreeSet;
  * @param links the blocked links by virtual host and queue
  */
 public record QueueHealth(Map<List<String>, List<String>> links) {
-
-    private static final long STALL_MILLIS = 60_000;
-    private static final long MIN_REDELIVERIES = 20;
 
     /** Reads the links of the caller's virtual hosts. */
     public static QueueHealth of(ApiRequest call, ServerAdmin server) {
@@ -47,18 +45,13 @@ public record QueueHealth(Map<List<String>, List<String>> links) {
     public List<String> problemsOf(QueueView queue) {
         List<String> problems = new ArrayList<>(
                 new TreeSet<>(links.getOrDefault(List.of(queue.descriptor().virtualHost(), queue.name()), List.of())));
-        MessageRates rates = queue.rates();
         if (queue.slowConsumers() > 0) {
             problems.add("slow consumer");
-        } else if (problems.isEmpty() && !queue.paused() && queue.unsettledMessages() > 0
-                && queue.oldestMillis() >= STALL_MILLIS && rates.outRate() + rates.acknowledgedRate() == 0) {
-            problems.add("stalled consumer");
         }
-        // Each message that is no longer ready explains one delivery.
-        long redeliveries = rates.out() - (queue.enqueuedMessages() - queue.readyMessages());
-        if (redeliveries >= MIN_REDELIVERIES && queue.messages() > 0 && !queue.paused()
-                && rates.outRate() > 2 * rates.acknowledgedRate()) {
-            problems.add("repeated redeliveries");
+        // The other problems and the state are more specific, except that they do not reveal a loop.
+        if (queue.incident() instanceof BacklogCause cause
+                && (cause == BacklogCause.REDELIVERY_LOOP || (problems.isEmpty() && !queue.paused()))) {
+            problems.add(cause.label());
         }
         if (queue.atDiskShare()) {
             problems.add("disk share reached");

@@ -7,7 +7,7 @@ import {
     chip, clientName, exchangeLink, problemsOf, exchangeName, usageOf, usageMeter, usageText, link, severity, panel, table, title,
 } from '../components.js';
 import {isLinkConsumer, linkId, linksPanel, stateText} from './links.js';
-import {explainBlocking} from './why.js';
+import {explainBlocking, incidentPanels} from './why.js';
 
 const WIDTH = 1120;
 const BOX = {width: 220, height: 62, gap: 16};
@@ -25,6 +25,11 @@ export const flow = {
         data.at = Date.now();
         data.consumers = data.consumers.filter(each => !isLinkConsumer(each, data.links));
         computeRates(data, state);
+        if (kind !== undefined && kind !== 'vhost') {
+            data.unrouted = data.unrouted.filter(each => each.kind === kind && each.address === name);
+            data.unrouted_omitted = 0;
+            data.backlogs = data.backlogs.filter(each => data.queues.some(queue => queue.name === each.queue));
+        }
         return data;
     },
 
@@ -51,13 +56,14 @@ export const flow = {
                 blocking.slice(0, 6).map(explainBlocking),
                 blocking.length > 6 && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
                     f.plural(blocking.length - 6, 'address', 'addresses') + ' more'))),
-            panel('Message flow', data.queues.length === 0
+            panel('Message flow', data.queues.length + data.unrouted.length === 0
                 ? h('p', {class: 'muted'}, 'No queues' + (focused ? ' are bound.' : ' yet.'))
                 : [
                     h('div', {class: 'map', tabindex: '0', role: 'region', 'aria-label': 'Flow map; the table below contains the same data'}, render(graph)),
                     key(),
                     rest(data),
                 ]),
+            incidentPanels(data),
             linksPanel(data),
             asTable(data, graph),
         ];
@@ -147,16 +153,36 @@ function clients(list, connectionOf, labelOf, userOf) {
 
 const nodeId = (kind, vhost, name) => kind + ' ' + vhost + '\0' + name;
 
+/** Returns the producers, and those whose messages reach no queue and therefore no other node of the map. */
+function withUnrouted({producers, unrouted}) {
+    const all = producers.map(each => ({...each}));
+    for (const {vhost, kind, address, producers: senders} of unrouted) {
+        for (const {connection, client, all_unrouted} of senders) {
+            const problem = all_unrouted ? 'all unrouted' : 'some unrouted';
+            const known = all.find(each => each.connection === connection && each.kind === kind && each.address === address);
+            if (known) {
+                known.problem = problem;
+            } else {
+                all.unshift({connection, client, user: /\(user (.*)\)$/s.exec(client)?.[1] ?? '', vhost, kind, address, rate: null, problem});
+            }
+        }
+    }
+    return all;
+}
+
 function graphOf(data) {
-    const producers = clients(data.producers, each => each.connection, each => each.client, each => each.user).map(each => ({
+    const backlogsOf = ({vhost, name}) => data.backlogs.filter(each => each.vhost === vhost && each.queue === name);
+    const producers = clients(withUnrouted(data), each => each.connection, each => each.client, each => each.user).map(each => ({
         ...each, column: 0, blocked: each.members.some(member => member.waits), rate: sum(each.members, member => member.rate),
+        problem: each.members.find(member => member.problem)?.problem,
     }));
     const consumers = clients(data.consumers, each => each.channel_details.connection_name, each => each.channel_details.client,
         each => each.channel_details.user)
         .map(each => ({
             ...each, column: 3, rate: sum(each.members, member => member.rate), estimated: isEstimated(each.members),
             unacked: sum(each.members, member => member.messages_unacknowledged) ?? 0,
-            slow: each.members.some(member => member.slow),
+            problem: each.members.some(member => member.slow) ? 'slow consumer' : each.members.flatMap(member => backlogsOf(member.queue)
+                .filter(backlog => backlog.connections.includes(member.channel_details.connection_name)))[0]?.problem,
         }));
     const source = (kind, each) => ({
         id: nodeId(kind, each.vhost, each.name), column: 1, noun: kind === 'topic' ? 'Topic' : 'Exchange', name: exchangeName(each.name), info: each,
@@ -168,9 +194,20 @@ function graphOf(data) {
         id: nodeId('queue', each.vhost, each.name), column: 2, noun: each.subscription ? 'Subscription' : 'Queue', info: each,
         name: each.subscription?.replace(/^subscription (of )?| \(user .*$/gs, '') ?? each.name,
         href: link('flow', 'queue', each.vhost, each.name), blocked: each.waiting_producers > 0, usage: usageOf(each),
-        problem: problemsOf(each)[0], stuck: each.paused || problemsOf(each).length > 0,
+        problem: problemsOf(each)[0] ?? backlogsOf(each)[0]?.problem, growing: backlogsOf(each).some(backlog => backlog.growing),
         flows: each.message_stats.publish_details.rate + each.message_stats.deliver_get_details.rate > 0,
     }));
+    for (const {vhost, kind, address} of data.unrouted) {
+        const id = nodeId(kind, vhost, address);
+        const known = [...exchanges, ...queues].find(each => each.id === id);
+        if (known) {
+            known.problem ??= 'unrouted messages';
+        } else {
+            exchanges.push({
+                id, column: 1, noun: 'Address', name: address, info: {kind}, href: '#/why' + api.query({name: address}), problem: 'unrouted messages',
+            });
+        }
+    }
     const edges = [];
     for (const from of producers) {
         for (const [to, members] of groupBy(from.members, each => nodeId(each.kind, each.vhost, each.address))) {
@@ -274,6 +311,7 @@ function pointAt(a, b, bend, t) {
 
 /** Returns a node's subtitle, status marker and rate. */
 function nodeText(each) {
+    const problem = each.problem ? '▲ ' + each.problem : '';
     if (each.peer !== undefined) {
         return {
             detail: each.peer,
@@ -285,7 +323,7 @@ function nodeText(each) {
         const product = each.members[0].product;
         return {
             detail: each.connections > 1 ? f.plural(each.connections, 'connection') : [each.members[0].user, product].filter(Boolean).join(' · '),
-            mark: each.blocked ? '‖ blocked' : '',
+            mark: each.blocked ? '‖ blocked' : problem,
             right: each.rate === null ? '' : f.rate(each.rate),
         };
     }
@@ -293,17 +331,17 @@ function nodeText(each) {
         return {
             detail: [each.connections > 1 ? f.plural(each.connections, 'connection') : each.members[0].channel_details.user,
                 f.short(each.unacked) + ' unacked'].join(' · '),
-            mark: each.slow ? '▲ slow consumer' : '',
+            mark: problem,
             right: each.rate === null ? '' : rateText(each),
         };
     }
     const mark = each.blocked ? '‖ ' + f.count(each.info.waiting_producers) + ' blocked'
-        : each.info.paused ? '○ paused' : each.stuck ? '▲ ' + each.problem : '';
+        : each.info.paused ? '○ paused' : problem;
     if (each.column === 1) {
-        return {detail: (each.info.type ? each.info.type + ' exchange' : 'topic') + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''), mark, right: ''};
+        return {detail: (each.info.type ? each.info.type + ' exchange' : each.info.kind ?? 'topic') + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''), mark, right: ''};
     }
     return {
-        detail: f.short(each.info.messages) + ' messages' + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''),
+        detail: f.short(each.info.messages) + ' messages' + (each.growing ? ' · growing' : each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''),
         mark, right: f.rate(each.info.message_stats.publish_details.rate),
     };
 }
@@ -350,7 +388,7 @@ function node(each) {
     const name = fit(client ? short(each) : each.name, inside, LABEL);
     return h('a', {
         key: each.id, href: each.href, 'aria-label': description, tabindex: '0',
-        class: each.blocked ? 'blocked' : each.stuck || each.slow ? 'stuck' : null,
+        class: each.blocked ? 'blocked' : each.problem || each.info?.paused ? 'stuck' : null,
     },
         h('title', null, each.name + '\n' + description),
         h('rect', {class: 'box', x: each.x, y: each.y, width: BOX.width, height: BOX.height, rx: client ? 16 : 6}),
@@ -372,7 +410,7 @@ const key = () => h('ul', {class: 'key', 'aria-hidden': 'true'},
     h('li', null, h('svg', {viewBox: '0 0 30 10', width: '30', height: '10', class: 'map-key'},
         h('path', {class: 'line s1', d: 'M1 5H29'})), 'line width: message rate'),
     h('li', null, '‖ blocked: the address is full'),
-    h('li', null, '▲ a problem, such as no consumer or a slow consumer'),
+    h('li', null, '▲ a problem, such as a growing queue, a stalled consumer or unrouted messages'),
     h('li', null, 'bar: usage of the limit'),
     h('li', null, 'no rate: idle, not yet sampled, or a binding (not measured)'),
     h('li', null, '≈ estimated rate of an auto-ack consumer'));
@@ -385,7 +423,7 @@ function rest({rest: others, omitted}) {
         return clientsNote && h('p', {class: 'muted'}, clientsNote);
     }
     const stats = others.message_stats;
-    return h('p', {class: 'muted', id: 'left-out'}, 'Queues with blocked producers are shown first, then the fullest and the busiest. Not shown: '
+    return h('p', {class: 'muted', id: 'left-out'}, 'Queues with blocked producers are shown first, then those with an incident, the fullest and the busiest. Not shown: '
         + f.plural(others.queues, 'queue') + ' with ' + f.plural(others.messages, 'message') + ', in '
         + f.rate(stats.publish_details.rate) + ', out ' + f.rate(stats.deliver_get_details.rate)
         + (others.waiting_queues > 0 ? '; ' + f.count(others.waiting_queues) + ' with blocked producers' : '') + '. ', clientsNote,
@@ -408,7 +446,7 @@ function asTable(data, {edges, byId}) {
             {name: 'Queue', slim: true, cell: each => [h('a', {href: each.href}, each.name),
                 each.info.vhost !== '/' && h('span', {class: 'muted'}, ' in ' + each.info.vhost)]},
             {name: 'State', cell: each => each.blocked ? chip('bad', f.blockedProducers(each.info.waiting_producers))
-                : each.info.paused ? chip('neutral', 'paused') : each.stuck ? chip('warn', each.problem)
+                : each.info.paused ? chip('neutral', 'paused') : each.problem ? chip('warn', each.problem)
                     : each.flows ? chip('good', 'active') : chip('neutral', 'idle')},
             {name: 'From', cell: each => names(from(each.id))},
             {name: 'Upstream', cell: each => names(from(each.id).filter(other => other.node.column === 1)

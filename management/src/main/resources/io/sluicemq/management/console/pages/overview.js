@@ -7,7 +7,7 @@ import {chip, detailList, health as queueHealth, link, meter, panel, problemsOf,
 import {eventTable} from './events.js';
 import {historyCharts, loadHistory} from './history.js';
 import {linksPanel} from './links.js';
-import {blockedPanel} from './why.js';
+import {blockedPanel, incidentPanels} from './why.js';
 
 const LAG_MS = 50;
 const UNROUTED_ROWS = 20;
@@ -42,6 +42,7 @@ export const overview = {
                 tile('Unacknowledged', f.short(last.queue_totals.messages_unacknowledged), 'messages'),
                 tile('Blocked messages', f.short(last.counters.parkedMessages), 'waiting for capacity')),
             blockedPanel(why, last),
+            incidentPanels({...why, backlogs: why.backlogs.filter(each => each.incident)}),
             linksPanel(why),
             unhealthy.length > 0 && attentionPanel(unhealthy),
             historyCharts(history, {stats, totals: last.queue_totals, blocked: last.counters.parkedMessages}, context),

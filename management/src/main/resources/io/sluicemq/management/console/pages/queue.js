@@ -14,7 +14,7 @@ import {linksPanel} from './links.js';
 import {messageDetails} from './message.js';
 import {partitionsPanel} from './shards.js';
 import {deleteSubscriptionButton, subscriptionOf} from './topics.js';
-import {explainBlocking, problemAdvice} from './why.js';
+import {explainBlocking, incidentPanels, problemAdvice} from './why.js';
 
 export const queue = {
     title: ({rest}) => 'Queue ' + rest[1],
@@ -25,19 +25,20 @@ export const queue = {
         const [info, bindings, why, settings, history] = await Promise.all([
             api.get(api.path('queues', vhost, name), signal),
             api.get(api.path('queues', vhost, name, 'bindings'), signal),
-            monitors ? api.get('/api/why' + api.query({subject: name}), signal) : {addresses: [], links: []},
+            monitors ? api.get('/api/why' + api.query({subject: name}), signal) : {addresses: [], links: [], backlogs: []},
             api.get(api.path('queues', vhost, name, 'settings'), signal),
             loadHistory(api.path('history', vhost, name), pageState, signal),
         ]);
         return {
             info, bindings, history, settings,
             addresses: why.addresses.filter(each => each.kind === 'queue' && each.vhost === vhost && each.address === name),
+            backlogs: why.backlogs.filter(each => each.vhost === vhost && each.queue === name),
             links: why.links.filter(each => each.vhost === vhost && each.queue === name),
             subscription: monitors ? await subscriptionOf(info, signal) : null,
         };
     },
 
-    view({info, bindings, history, addresses, settings, links, subscription}, context) {
+    view({info, bindings, history, addresses, settings, links, backlogs, subscription}, context) {
         const [address] = addresses;
         const blocking = addresses.filter(each => each.waiting.length > 0);
         const sum = field => addresses.reduce((total, each) => total + each[field], 0);
@@ -47,6 +48,7 @@ export const queue = {
                 : ['Queue ', h('span', {class: 'name'}, info.name)], health(info)),
             actions(info, subscription, context),
             problemAdvice(info),
+            incidentPanels({backlogs}),
             linksPanel({links}),
             blocking.length > 0 && panel('Blocked producers', blocking.map(explainBlocking)),
             h('ul', {class: 'tiles'},

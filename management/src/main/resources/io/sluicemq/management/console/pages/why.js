@@ -1,4 +1,4 @@
-// Explains why producers are blocked and how to unblock them.
+// Explains blocked producers, backlogs and unrouted messages, and what to do about them.
 
 import {h} from '../dom.js';
 import * as f from '../format.js';
@@ -19,15 +19,44 @@ export const detailsLink = each => each.kind === 'virtual host' ? link('vhosts',
 const PROBLEMS = {
     'disk share reached': 'The queue or its user has used its share of the disk, so its producers wait. Consume, purge or delete the'
         + ' user’s largest queues, or add disk space.',
-    'repeated redeliveries': 'Consumers return messages again and again without acknowledging them. This is typical of a poison message,'
-        + ' which holds up the messages behind it. Either pause the queue, move or delete its first message and resume it; or, under Settings,'
-        + ' limit the delivery attempts and name a dead-letter queue.',
-    'stalled consumer': 'The consumers hold messages and acknowledge none. Closing a consumer’s connection returns its messages to the queue.',
 };
 
 /** Explains the problems of a queue that no other panel covers. */
 export const problemAdvice = queue => queue.problems.filter(each => Object.hasOwn(PROBLEMS, each))
     .map(each => h('p', {class: 'banner warn', key: each}, PROBLEMS[each]));
+
+const inHost = each => [f.onShard(each), each.vhost !== '/' && h('span', {class: 'muted'}, ' in ' + each.vhost)];
+
+const action = text => h('div', {class: 'advice'}, h('b', null, 'Action: '), text);
+
+const explainBacklog = each => h('article', {class: 'reason warning', key: [each.vhost, each.queue, each.shard].join('\0')},
+    h('h3', null, chip('warn', each.problem), ' ',
+        h('a', {href: link('queues', each.vhost, each.queue)}, each.subscription ?? 'queue ' + each.queue), inHost(each), each.growing && ' is growing'),
+    h('p', null, f.count(each.messages_ready) + ' ready, ' + f.count(each.messages_unacknowledged) + ' unacknowledged; in ' + f.rate(each.in_rate)
+        + ', out ' + f.rate(each.out_rate) + '. ',
+    each.limit?.remaining_ms > 0 && 'It reaches ' + each.limit.description + ' in about ' + f.duration(each.limit.remaining_ms) + '. ',
+    'Cause: ' + each.evidence + '.'),
+    action(each.advice));
+
+const explainUnrouted = each => h('article', {class: 'reason warning', key: [each.vhost, each.kind, each.address, each.routing_key, each.shard].join('\0')},
+    h('h3', null, chip('warn', 'unrouted'), ' ' + each.kind + ' ' + each.address, inHost(each)),
+    h('p', null, f.plural(each.messages, 'message'), each.kind === 'exchange' && [' with the key ', h('code', null, each.routing_key)],
+        ' reached no queue, the latest at ' + f.dateTime(each.last_at) + ' from ', clientLink(each.producers[0].connection, each.producers[0].client), '.',
+        each.nearest_binding && ' The nearest binding is ' + each.nearest_binding + '.'),
+    action(each.advice));
+
+/** Explains the backlogs and unrouted messages of a response of /api/why or /api/flow. */
+export function incidentPanels({backlogs = [], backlogs_omitted = 0, unrouted = [], unrouted_omitted = 0}, max = MAX_ITEMS) {
+    const section = (heading, items, omitted, explain) => {
+        const more = Math.max(0, items.length - max) + omitted;
+        return items.length > 0 && panel(heading, items.slice(0, max).map(explain),
+            more > 0 && h('p', null, h('a', {href: '#/why'}, f.count(more) + ' more')));
+    };
+    return [
+        section('Backlogs', backlogs.filter(each => each.cause), backlogs_omitted, explainBacklog),
+        section('Unrouted messages', unrouted, unrouted_omitted, explainUnrouted),
+    ];
+}
 
 /** Returns one list item of advice for each queue that holds the address's messages. */
 function unblockAdvice(address) {

@@ -1,5 +1,6 @@
 package io.sluicemq.interop.shard;
 
+import io.sluicemq.cli.admin.RouteCommand;
 import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -103,6 +104,28 @@ class ShardManagementTest {
         assertThat(b.send("GET", "/api/queues?shard=d", "").statusCode()).isEqualTo(400);
         assertThat(b.send("GET", "/api/queues?sort=size", "").statusCode()).isEqualTo(400);
         assertThat(b.send("DELETE", "/api/queues/%2F/sort.left/contents?shard=a", "").statusCode()).isEqualTo(400);
+    }
+
+    @Test
+    void shouldExplainTheBacklogsAndRoutesOfEveryShard() throws Exception {
+        fill("backlog", 30, 0, 0);
+        Channel channel = shards.channel("c");
+        channel.queueBind("backlog", "amq.direct", "backlog");
+        String local = channel.queueDeclare().getQueue();
+        channel.queueBind(local, "amq.direct", "backlog");
+        channel.basicPublish("amq.direct", "backlug", null, new byte[1]);
+
+        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "amq.direct").out()).containsSubsequence(
+                "Shard a:", "30 ready", "cause: no consumer", "Shard c:", "'backlug'", "nearest binding: 'backlog'"));
+        assertThat(b.run(new RouteCommand(), "amq.direct", "--key", "backlog").out())
+                .containsOnlyOnce("queue backlog via exchange amq.direct").contains(local);
+
+        channel.basicQos(1);
+        channel.basicConsume("backlog", false, (_, _) -> {}, _ -> {});
+        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "backlog").out())
+                .containsSubsequence("Shard a:", "cause: remote consumers", "Shard c:", "1 unacknowledged"));
+        channel.queueDelete("backlog");
+        channel.getConnection().close();
     }
 
     @Test

@@ -107,10 +107,10 @@ final class BlockedProducerReport {
     }
 
     private void address(AddressView state, @Nullable String subject) {
-        List<BlockedProducer> producers = state.blockedProducers().stream()
-                .filter(each -> subject == null || subject.equals(state.address())
-                        || each.client().contains(subject))
+        List<BlockedProducer> named = state.blockedProducers().stream()
+                .filter(each -> subject != null && !subject.equals(state.address()) && each.client().contains(subject))
                 .toList();
+        List<BlockedProducer> producers = named.isEmpty() ? state.blockedProducers() : named;
         int blocked = producers.size();
         // An alarm or a rate limit can still block producers, which the other sections report.
         String summary = blocked == 0

@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.management.http.flow.IncidentReport;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cli.http.HttpApiClient;
@@ -22,21 +23,21 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * {@code sluicemq why}: reports blocked producers, the limits that block them and the consumers involved.
+ * {@code sluicemq why}: reports blocked producers, growing queues and unrouted messages, each with its cause.
  *
  * <p>Exit codes: 0 success, 1 request failed, 2 usage error, 3 broker unreachable.
  */
 @Command(
         name = "why",
-        description = "Explain which producers are blocked and why.",
+        description = "Explain blocked producers, growing queues and unrouted messages.",
         footer = {
             "",
-            "Without an argument, lists all blocked producers and full addresses. A memory or disk alarm is shown",
+            "Without an argument, lists all incidents and full addresses. A memory or disk alarm is shown",
             "first.",
             "",
-            "  sluicemq why                          all blocked producers",
+            "  sluicemq why                          all incidents",
             "  sluicemq why --since 8h               past blocking episodes and their causes",
-            "  sluicemq why orders                   an address: a queue or an exchange",
+            "  sluicemq why orders                   a queue, or an exchange or topic with its queues",
             "  sluicemq why 10.1.2.3:59118 -o json   connections whose name contains this",
             "  sluicemq why --url http://10.1.2.3:15672"
         })
@@ -111,7 +112,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
         }
         for (JsonNode each : response.path("shards")) {
             ObjectNode part = (ObjectNode) each.deepCopy();
-            for (String field : List.of("addresses", "waits", "resources", "links")) {
+            for (String field : List.of("addresses", "waits", "resources", "links", "reached", "backlogs", "unrouted")) {
                 response.path(field).valueStream().filter(item -> item.path("shard").equals(each.path("shard")))
                         .forEach(part.putArray(field)::add);
             }
@@ -137,19 +138,24 @@ public final class WhyBlockedCommand extends BrokerCommand {
         List<String> waits = BlockedProducerReport.lines(WaitReport.fromJson(response), report);
         List<String> resources = lines(ResourceReport.fromJson(response));
         boolean blocked = !report.addresses().isEmpty() || report.resourceAlarm() != null;
-        if (subject != null && !links.isEmpty() && !blocked && waits.isEmpty() && resources.isEmpty()
-                && !response.has("cluster")) {
-            return links;
+        IncidentReport incidents = IncidentReport.fromJson(response);
+        List<List<String>> sections = new ArrayList<>(List.of(waits, resources));
+        sections.addAll(IncidentReportFormat.paragraphs(incidents));
+        sections.add(links);
+        boolean matched = subject != null
+                && !(links.isEmpty() && incidents.backlogs().isEmpty() && incidents.unrouted().isEmpty());
+        List<String> lines = new ArrayList<>(IncidentReportFormat.routes(incidents));
+        if (!lines.isEmpty()) {
+            lines.add(blocked ? "" : "  no producers blocked by a size limit");
         }
-        List<String> lines = new ArrayList<>();
         if (response.has("cluster")) {
             lines.add("Producers are blocked by the cluster: "
                     + TerminalEscaper.escape(response.path("cluster").asString()));
         }
-        if (blocked || (lines.isEmpty() && waits.isEmpty())) {
-            lines.addAll(BlockedProducerReport.lines(report, subject));
+        if (blocked || (lines.isEmpty() && waits.isEmpty() && !matched)) {
+            lines.addAll(BlockedProducerReport.lines(report, incidents.reached().isEmpty() ? subject : null));
         }
-        for (List<String> section : List.of(waits, resources, links)) {
+        for (List<String> section : sections) {
             if (!section.isEmpty() && !lines.isEmpty()) {
                 lines.add("");
             }

@@ -1,0 +1,43 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.message.AddressScope;
+import org.jspecify.annotations.Nullable;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Destination;
+
+/**
+ * Explains backlogs and routes, and changes nothing. The synchronous methods work on the calling thread in time
+ * proportional to the bindings, so do not call them on an event loop. The caller checks access to the virtual host.
+ */
+public interface DiagnosticsAdmin {
+
+    /** Returns the backlogs that are incidents, by virtual host. Visits every queue. */
+    CompletableFuture<Map<String, BacklogView.Ranking>> incidents();
+
+    /** Explains those of the queues that hold messages, except the ones that keep their messages by design. */
+    CompletableFuture<BacklogView.Ranking> backlogs(List<QueueDescriptor> queues);
+
+    /** Returns a bounded number of recent producers of each virtual host, including disconnected ones. */
+    CompletableFuture<List<UnroutedProducerView>> unroutedProducers();
+
+    /** Returns the queues that any message to a queue, address, topic or exchange with this name can reach. */
+    List<QueueDescriptor> reachableQueues(String virtualHost, String name);
+
+    /** Resolves a name as for a producer of the caller, without creating a queue. */
+    CompletableFuture<PublishDestination> resolve(AdminCaller caller, String virtualHost, Destination destination);
+
+    RoutePreview preview(String virtualHost, AdminPublishRequest message, AddressScope scope);
+
+    /**
+     * Returns the binding that most nearly matches a message. The default exchange has one for each queue.
+     *
+     * @param headers decide for a headers exchange
+     */
+    Optional<BindingSpec> nearestBinding(
+            String virtualHost, String exchange, String key, Map<String, @Nullable Object> headers);
+}

@@ -1,0 +1,238 @@
+package io.sluicemq.broker.engine;
+
+import io.sluicemq.api.consumer.ConsumerSpec;
+import org.junit.jupiter.params.provider.ValueSource;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import org.junit.jupiter.api.Test;
+import io.sluicemq.broker.settings.AddressRule;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.params.provider.EnumSource;
+import io.sluicemq.api.admin.BacklogCause;
+import io.sluicemq.api.message.MessageFilter;
+import java.util.Map;
+import io.sluicemq.api.admin.BacklogView;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.util.concurrent.TimeUnit;
+import java.util.List;
+import io.sluicemq.api.admin.BrokerAdmin;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import java.util.ArrayList;
+import static io.sluicemq.broker.engine.TestBroker.grouped;
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+
+/** Stages each cause of a backlog, and healthy loads, in virtual time. A step is a tenth of a second. */
+class BacklogAnalysisTest {
+
+    private final TestBroker broker = new TestBroker(2);
+    private final BrokerAdmin admin = broker.engine.operations(null);
+    private final TestClient client = broker.connect(1);
+    private final List<Runnable> eachStep = new ArrayList<>();
+    private int sent;
+
+    @BeforeEach
+    void start() {
+        broker.engine.startTrafficHistory();
+        client.declares("q", Map.of());
+    }
+
+    private void send(int count) {
+        for (int i = 0; i < count; i++) {
+            client.publishes(message("", "q", "m" + sent++));
+        }
+    }
+
+    private void worker(int prefetch, int perStep, Outcome outcome, MessageFilter filter) {
+        TestConsumer consumer = new TestConsumer(client);
+        consumer.onDelivery = (to, delivery) -> to.port.written(delivery.windowBytes());
+        client.subscribes(new ConsumerSpec("q", "speed-" + perStep, false, false, false, prefetch,
+                ConsumerSpec.CreditMode.NONE, 0, false, filter, Map.of()), consumer);
+        eachStep.add(() -> {
+            for (int i = 0; i < perStep && !consumer.deliveries.isEmpty(); i++) {
+                client.settles(consumer.deliveries.removeFirst(), outcome);
+            }
+        });
+    }
+
+    private void worker(int prefetch, int perStep) {
+        worker(prefetch, perStep, Outcome.ACCEPTED, null);
+    }
+
+    private void run(int seconds, int messagesPerStep) {
+        for (int step = 0; step < 10 * seconds; step++) {
+            eachStep.forEach(Runnable::run);
+            send(messagesPerStep);
+            broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(100));
+        }
+    }
+
+    private <T> T settled(CompletableFuture<T> future) {
+        broker.settle();
+        return future.join();
+    }
+
+    private BacklogView.Ranking incidents() {
+        return settled(admin.diagnostics().incidents()).getOrDefault("/", BacklogView.Ranking.NONE);
+    }
+
+    private BacklogView assertIncident(BacklogCause cause, String evidence) {
+        assertThat(incidents().backlogs()).hasSize(1);
+        BacklogView found = incidents().backlogs().getFirst();
+        assertThat(found.cause().kind()).as("%s", found).isEqualTo(cause);
+        assertThat(found.cause().evidence()).contains(evidence);
+        return found;
+    }
+
+    private void configure(AddressRule rule) {
+        settled(broker.engine.addressSettings(new AddressSettings(List.of(rule))));
+    }
+
+    @Test
+    void shouldGiveTheRatesAndTheTimeUntilTheLimit() {
+        configure(AddressRule.of("q").with(AddressConfigKeys.MAX_SIZE_MESSAGES, 1000L)
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
+        worker(50, 1);
+        run(35, 3);
+
+        BacklogView backlog = assertIncident(BacklogCause.TOO_FEW_CONSUMERS, "1 consumer");
+        assertThat(backlog.inRate()).isCloseTo(30, within(0.5));
+        assertThat(backlog.outRate()).isCloseTo(10, within(0.5));
+        assertThat(backlog.limit().description()).isEqualTo("max-size-messages 1000 (policy block)");
+        assertThat(backlog.limit().remainingMillis()).isCloseTo(15_000, within(500L));
+    }
+
+    @Test
+    void shouldReportAQueueWithoutConsumersUntilItStopsGrowing() {
+        run(35, 1);
+        assertIncident(BacklogCause.NO_CONSUMER, "no consumer");
+
+        run(30, 0);
+        assertThat(incidents().backlogs()).isEmpty();
+        BacklogView named = settled(admin.diagnostics().backlogs(admin.queues("/"))).backlogs().getFirst();
+        assertThat(named.cause().kind()).isEqualTo(BacklogCause.NO_CONSUMER);
+        assertThat(named.inRate()).isZero();
+    }
+
+    @Test
+    void shouldNoticeGrowthOfOneMessagePerMinute() {
+        for (int minute = 0; minute < 12; minute++) {
+            send(1);
+            run(60, 0);
+        }
+        assertIncident(BacklogCause.NO_CONSUMER, "no consumer");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 100})
+    void shouldNameAStalledConsumerBesideAWorkingOne(int prefetch) {
+        worker(10, 1);
+        worker(prefetch, 0);
+        run(35, 3);
+        assertIncident(BacklogCause.STALLED_CONSUMER, "speed-0");
+    }
+
+    @Test
+    void shouldReportAConsumerThatNeverRequestsAWaitingMessage() {
+        send(3);
+        run(20, 0);
+        client.consumes(ConsumerFilterTest.spec("q", null, false));
+        run(75, 0);
+        assertIncident(BacklogCause.STALLED_CONSUMER, "has requested no message");
+    }
+
+    @Test
+    void shouldReportASmallPrefetch() {
+        worker(1, 1);
+        run(35, 3);
+        assertIncident(BacklogCause.SMALL_PREFETCH, "at most 1 message");
+    }
+
+    @Test
+    void shouldNotBlameThePrefetchForLongTasks() {
+        TestConsumer consumer = client.consumes("q", 1);
+        for (int task = 0; task < 18; task++) {
+            run(2, 1);
+            consumer.settles(task, Outcome.ACCEPTED);
+        }
+        assertIncident(BacklogCause.TOO_FEW_CONSUMERS, "1 consumer");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    void shouldReportSelectorsThatLeaveSomeOrAllMessages(int rest) {
+        worker(10, 5, Outcome.ACCEPTED, new ConsumerFilterTest.Every(2, rest));
+        run(35, 2);
+        assertIncident(BacklogCause.SELECTORS, "number % 2 = " + rest);
+    }
+
+    @Test
+    void shouldNotBlameTheSelectorsIfASlowConsumerMatches() {
+        worker(20, 5, Outcome.ACCEPTED, new ConsumerFilterTest.Every(2, 0));
+        worker(20, 1, Outcome.ACCEPTED, new ConsumerFilterTest.Every(2, 1));
+        run(35, 6);
+        assertIncident(BacklogCause.TOO_FEW_CONSUMERS, "2 consumers");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 20})
+    void shouldNameABusyGroup(int prefetch) {
+        eachStep.add(() -> List.of("hot", "hot", "hot", "cold")
+                .forEach(group -> client.publishes(grouped("q", group, "m", false))));
+        worker(prefetch, 1);
+        worker(prefetch, 1);
+        run(35, 0);
+        assertIncident(BacklogCause.BUSY_GROUP, "group \"hot\"");
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"REQUEUED", "RETURNED", "RELEASED"})
+    void shouldReportARedeliveryLoop(Outcome outcome) {
+        worker(1, 1, outcome, null);
+        run(35, 1);
+        assertIncident(BacklogCause.REDELIVERY_LOOP, "while 0 left");
+    }
+
+    @Test
+    void shouldReportARateLimit() {
+        configure(AddressRule.of("q").with(AddressConfigKeys.MAX_DISPATCH_RATE, 5L));
+        worker(1, 5);
+        run(35, 2);
+        assertIncident(BacklogCause.RATE_LIMIT, "5 messages per second");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 50})
+    void shouldReportNothingForBurstsOrAShrinkingBacklog(int prefetch) {
+        Random random = new Random(prefetch);
+        worker(prefetch, 1);
+        send(200);
+        for (int burst = 0; burst < 100; burst++) {
+            send(random.nextInt(40));
+            run(3, 0);
+            assertThat(incidents().backlogs()).isEmpty();
+        }
+    }
+
+    @Test
+    void shouldKeepTheLongestOfManyIncidentsAndSkipQueuesThatKeepTheirMessages() {
+        for (int i = 0; i < 130; i++) {
+            client.declares("q" + i, Map.of("x-non-destructive", i == 0));
+            client.binds("amq.fanout", "q" + i);
+        }
+        client.publishes(message("", "q129", "m"));
+        for (int i = 0; i < 12; i++) {
+            client.publishes(message("amq.fanout", "", "m"));
+            run(3, 0);
+        }
+        assertThat(incidents().backlogs()).hasSize(50).extracting(BacklogView::queue).startsWith("q129");
+        assertThat(incidents().omitted()).isEqualTo(79);
+    }
+}

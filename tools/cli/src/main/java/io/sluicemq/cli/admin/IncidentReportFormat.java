@@ -1,0 +1,77 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.management.http.flow.IncidentReport;
+import io.sluicemq.api.admin.BacklogView;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.Objects;
+import java.util.ArrayList;
+import java.util.List;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.time.Duration;
+
+/** Formats the routes, backlogs and unrouted messages in the output of {@code sluicemq why}. */
+final class IncidentReportFormat {
+
+    private IncidentReportFormat() {}
+
+    static List<String> routes(IncidentReport report) {
+        return report.reached().stream()
+                .map(each -> each.kind() + " " + each.address() + " in virtual host " + each.virtualHost()
+                        + " routes to " + UnitFormat.count(each.count(), "queue") + (each.count() == 0 ? "" : ": ")
+                        + String.join(", ", each.queues()) + (each.count() > each.queues().size() ? ", …" : ""))
+                .map(TerminalEscaper::escape)
+                .toList();
+    }
+
+    /** Returns the lines of each paragraph. */
+    static List<List<String>> paragraphs(IncidentReport report) {
+        List<List<String>> all = new ArrayList<>();
+        report.backlogs().forEach(each -> all.add(backlog(each)));
+        if (report.backlogsOmitted() > 0) {
+            all.add(List.of("… and " + UnitFormat.count(report.backlogsOmitted(), "more queue") + " with a backlog"));
+        }
+        report.unrouted().forEach(each -> all.add(unrouted(each)));
+        if (report.unroutedOmitted() > 0) {
+            all.add(List.of("… and " + UnitFormat.count(report.unroutedOmitted(), "more unrouted key")));
+        }
+        return all.stream().map(lines -> lines.stream().map(TerminalEscaper::escape).toList()).toList();
+    }
+
+    private static List<String> backlog(IncidentReport.Backlog queue) {
+        List<String> lines = new ArrayList<>();
+        lines.add(Objects.requireNonNullElse(queue.subscription(), "queue " + queue.queue()) + " in virtual host "
+                + queue.virtualHost() + (queue.growing() ? " is growing: " : " holds messages: ")
+                + queue.messagesReady() + " ready, " + queue.messagesUnacknowledged() + " unacknowledged");
+        lines.add("  rates: " + UnitFormat.rate(queue.inRate()) + " in, " + UnitFormat.rate(queue.outRate())
+                + " out per second"
+                + (queue.windowMillis() == 0 ? "" : " over " + UnitFormat.millis(queue.windowMillis())));
+        if (queue.limit() instanceof BacklogView.NextLimit limit) {
+            long days = Duration.ofMillis(limit.remainingMillis()).toDays();
+            lines.add(limit.remainingMillis() == 0
+                    ? "  limit: has reached " + limit.description()
+                    : "  limit: reaches " + limit.description() + " in about "
+                            + (days > 1 ? days + " days" : UnitFormat.millis(limit.remainingMillis())));
+        }
+        if (queue.cause() != null) {
+            lines.add("  cause: " + queue.problem() + ": " + queue.evidence());
+            lines.add("  action: " + queue.advice());
+        }
+        return lines;
+    }
+
+    private static List<String> unrouted(IncidentReport.Unrouted key) {
+        List<String> lines = new ArrayList<>();
+        lines.add(key.kind() + " " + key.address() + " in virtual host " + key.virtualHost() + ": "
+                + UnitFormat.count(key.messages(), "message")
+                + (key.kind().equals("exchange") ? " with the key '" + key.routingKey() + "'" : "")
+                + " reached no queue, the latest "
+                + UnitFormat.millis(Math.max(0, System.currentTimeMillis() - key.lastAt())) + " ago");
+        key.producers().forEach(each -> lines
+                .add("  producer: " + each.client() + (each.allUnrouted() ? ", whose messages are all unrouted" : "")));
+        if (key.nearestBinding() != null) {
+            lines.add("  nearest binding: " + key.nearestBinding());
+        }
+        lines.add("  action: " + key.advice());
+        return lines;
+    }
+}

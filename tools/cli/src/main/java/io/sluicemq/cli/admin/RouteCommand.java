@@ -1,0 +1,106 @@
+package io.sluicemq.cli.admin;
+
+import org.jspecify.annotations.Nullable;
+import java.util.List;
+import io.sluicemq.cli.text.TerminalEscaper;
+import java.util.Map;
+import tools.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.HashMap;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import tools.jackson.databind.JsonNode;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code sluicemq route}: shows the queues that a message would reach. */
+@Command(
+        name = "route",
+        description = "Show where a message would go, without sending it.",
+        footer = {
+            "",
+            "Exits with 0 if a queue would receive the message, and otherwise with 1.",
+            "",
+            "  sluicemq route shop --key order.created        an exchange",
+            "  sluicemq route prices.eur --topic -H amount=7  a topic, with a header for the selectors",
+            "  sluicemq route orders                          a queue or an address, with its diverts"
+        })
+public final class RouteCommand extends BrokerCommand {
+
+    @Parameters(paramLabel = "NAME", description = "An exchange, a topic, an address or a queue.")
+    private String name;
+
+    @Option(names = "--key", paramLabel = "KEY", description = "The routing key; NAME is then an exchange.")
+    private @Nullable String key;
+
+    @Option(names = "--topic", description = "NAME is a topic, even if a queue has that name.")
+    private boolean topic;
+
+    @Option(names = {"-H", "--header"}, paramLabel = "NAME=VALUE",
+            description = "Message header; numeric values are numbers. Repeatable.")
+    private Map<String, String> headers = Map.of();
+
+    @Option(names = {"-p", "--property"}, paramLabel = "NAME=VALUE",
+            description = "Message property, as for 'sluicemq send'. Repeatable.")
+    private Map<String, String> properties = Map.of();
+
+    @Mixin
+    private OutputFormatOption output;
+
+    @Override
+    public Integer call() {
+        if (topic && key != null) {
+            throw usageError("--topic cannot be combined with --key");
+        }
+        ObjectNode message = JsonYamlCodec.object();
+        properties.forEach(message::put);
+        message.set("headers", ArgumentValueParser.object(headers));
+        Map<String, String> query = new HashMap<>(Map.of("properties", message.toString()));
+        if (key != null) {
+            query.put("routing_key", key);
+        } else if (topic) {
+            query.put("routing_type", "multicast");
+        }
+        return broker.run(api -> {
+            JsonNode route = api.get(api.pathInHost("route", ApiPaths.exchangeName(name)), query);
+            output.print(route, () -> lines(route).stream().map(TerminalEscaper::escape).toList());
+            return route.path("routed").asBoolean() ? 0 : BrokerConnectionOptions.EXIT_FAILED;
+        });
+    }
+
+    private static List<String> lines(JsonNode route) {
+        String key = route.path("routing_key").asString();
+        String message = "A message to " + switch (route.path("exchange").asString()) {
+            case "" -> "queue " + key;
+            case "amq.topic" -> "topic " + key;
+            case String exchange -> "exchange " + exchange + " with the key '" + key + "'";
+        };
+        if (route.hasNonNull("refusal")) {
+            return List.of(message + " would be refused: " + route.path("refusal").asString() + ".");
+        }
+        boolean routed = route.path("routed").asBoolean();
+        List<String> lines = new ArrayList<>(List.of(message + (routed ? " would reach:" : " would reach no queue.")));
+        route.path("queues").forEach(queue -> lines.add("  " + describe(queue)));
+        if (route.path("truncated").asBoolean()) {
+            lines.add("  … and more queues");
+        }
+        if (!routed && route.hasNonNull("nearest_binding")) {
+            lines.add("  nearest binding: " + route.path("nearest_binding").asString());
+        }
+        return lines;
+    }
+
+    private static String describe(JsonNode queue) {
+        String name = queue.hasNonNull("subscription")
+                ? queue.path("subscription").asString()
+                : "queue " + queue.path("name").asString();
+        if (queue.hasNonNull("excluded_by")) {
+            return "not " + name + ", whose selector does not match: " + queue.path("excluded_by").asString();
+        }
+        List<String> via = queue.path("via").valueStream().map(JsonNode::asString).toList();
+        return name + (via.isEmpty() ? "" : " via " + String.join(", ", via))
+                + (queue.path("anycast").asBoolean() ? ", in turn with the other queues of its address" : "");
+    }
+}
