@@ -1,5 +1,6 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.base.StripedCounter;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
@@ -11,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 public final class Exchange<Q> {
 
     private final ExchangeSpec spec;
+    private final StripedCounter published;
     private final HashSet<Binding> bindings;
 
     /** The number of exchange-to-exchange bindings. */
@@ -25,10 +27,11 @@ public final class Exchange<Q> {
 
     private final Object stamp = new Object();
 
-    private Exchange(ExchangeSpec spec, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index,
+    private Exchange(ExchangeSpec spec, StripedCounter published, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index,
             @Nullable BindingIndex<FilteredTarget<Q>> filtered, @Nullable String alternate) {
         this.alternate = alternate;
         this.spec = spec;
+        this.published = published;
         this.bindings = bindings;
         this.exchangeBindings = exchangeBindings;
         this.index = index;
@@ -36,15 +39,20 @@ public final class Exchange<Q> {
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, HashSet.empty(), 0, spec.emptyIndex(), null, spec.alternate());
+        return new Exchange<>(spec, new StripedCounter(), HashSet.empty(), 0, spec.emptyIndex(), null, spec.alternate());
     }
 
     Exchange<Q> withAlternate(@Nullable String other) {
-        return new Exchange<>(spec, bindings, exchangeBindings, index, filtered, other);
+        return new Exchange<>(spec, published, bindings, exchangeBindings, index, filtered, other);
     }
 
     public @Nullable String alternate() {
         return alternate;
+    }
+
+    /** Counts the messages that producers send to it. All versions of the exchange share the counter. */
+    public StripedCounter published() {
+        return published;
     }
 
     public String name() {
@@ -90,23 +98,21 @@ public final class Exchange<Q> {
     Exchange<Q> with(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
             BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.emptyIndex() : filtered;
-            return new Exchange<>(spec, bindings.add(binding), exchangeBindings, index,
+            return new Exchange<>(spec, published, bindings.add(binding), exchangeBindings, index,
                     before.with(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
         }
         int more = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
-        return new Exchange<>(
-                spec, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered, alternate);
+        return new Exchange<>(spec, published, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered, alternate);
     }
 
     Exchange<Q> without(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
-            return new Exchange<>(spec, bindings.remove(binding), exchangeBindings, index,
+            return new Exchange<>(spec, published, bindings.remove(binding), exchangeBindings, index,
                     requireNonNull(filtered).without(binding, new FilteredTarget<>(requireNonNull(queue), binding)),
                     alternate);
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
-        return new Exchange<>(
-                spec, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered,
+        return new Exchange<>(spec, published, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered,
                 alternate);
     }
 

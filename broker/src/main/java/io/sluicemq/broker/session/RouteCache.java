@@ -1,5 +1,7 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.base.StripedCounter;
+import java.util.Objects;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
@@ -41,6 +43,8 @@ final class RouteCache {
         Object stamp;
         @Nullable
         RoutingRules rules;
+        @Nullable
+        StripedCounter published;
         /** Soft, because a stale route refers to deleted queues, which no budget covers. */
         SoftReference<RoutingResult> route = NO_ROUTE;
         /** The permissions that allowed this route, or null if unchecked. */
@@ -61,7 +65,7 @@ final class RouteCache {
      * Returns a {@link RoutingResult} or a refusal.
      *
      * @param useIndex whether the route may omit queues whose selectors cannot match the message
-     * @param authorizer null to skip the permission check
+     * @param authorizer null for a lookup that is no publish, which is neither checked nor counted
      */
     PublishResult find(RoutingTable<QueueProxy> table, RoutingRules rules, MessageProperties properties,
             boolean useIndex, @Nullable Authorizer authorizer) {
@@ -91,6 +95,9 @@ final class RouteCache {
             }
         }
         if (cached != null && cached.version == table.version() && cached.route.get() instanceof RoutingResult known) {
+            if (authorizer != null) {
+                Objects.requireNonNull(cached.published).increment();
+            }
             return known;
         }
         Exchange<QueueProxy> exchange = table.exchange(message.exchange());
@@ -99,6 +106,9 @@ final class RouteCache {
         }
         if (exchange.isInternal()) {
             return PublishRefusal.INTERNAL_EXCHANGE;
+        }
+        if (authorizer != null) {
+            exchange.published().increment();
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
         if (stamp != null && message.scope() != AddressScope.NONE) {
@@ -133,6 +143,7 @@ final class RouteCache {
             entry.version = cacheable ? table.version() : null;
             entry.stamp = cacheable && !router.isDiverted() ? stamp : null;
             entry.rules = rules;
+            entry.published = exchange.published();
             entry.route = cacheable ? new SoftReference<>(route) : NO_ROUTE;
             entry.allowedBy = allowedBy;
         }

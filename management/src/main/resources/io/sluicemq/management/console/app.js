@@ -24,6 +24,7 @@ import {settings} from './pages/settings.js';
 import {user, users} from './pages/users.js';
 import {group, groups} from './pages/groups.js';
 import {permissions} from './pages/permissions.js';
+import {policies} from './pages/policies.js';
 import {vhost, vhosts} from './pages/vhosts.js';
 
 const POLL_INTERVAL_MS = 2000;
@@ -49,21 +50,26 @@ const PAGES = {
     users: {0: users, 1: user},
     groups: {0: groups, 1: group},
     permissions: {0: permissions},
+    policies: {0: policies},
     settings: {0: settings},
 };
 
 /** The pages that are open to the role `management`. */
-const MANAGEMENT_PAGES = ['queues', 'exchanges', 'connections', 'vhosts'];
+const MANAGEMENT_PAGES = ['queues', 'exchanges', 'policies', 'connections', 'vhosts'];
 
-/** Entries of [first path segment, text, required role]. */
-const MENU = [
-    ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['topics', 'Topics'],
-    ['subscriptions', 'Subscriptions'], ['addresses', 'Addresses'], ['exchanges', 'Exchanges'], ['connections', 'Connections'],
-    ['links', 'Bridges'], ['events', 'Events'], ['cluster', 'Cluster'], ['shards', 'Shards'],
-    ['vhosts', 'Virtual hosts'],
-    ['users', 'Users', 'administrator'], ['groups', 'Groups', 'administrator'],
-    ['permissions', 'Permissions', 'administrator'], ['settings', 'Settings', 'administrator'],
-];
+/** Groups with entries of [first path segment, text, required role]. */
+const MENU = {
+    Monitoring: [['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['connections', 'Connections'], ['events', 'Events']],
+    Messaging: [
+        ['queues', 'Queues'], ['topics', 'Topics'], ['subscriptions', 'Subscriptions'], ['addresses', 'Addresses'],
+        ['exchanges', 'Exchanges'], ['policies', 'Policies'],
+    ],
+    Deployment: [['links', 'Bridges'], ['cluster', 'Cluster'], ['shards', 'Shards'], ['settings', 'Settings', 'administrator']],
+    Access: [
+        ['vhosts', 'Virtual hosts'], ['users', 'Users', 'administrator'], ['groups', 'Groups', 'administrator'],
+        ['permissions', 'Permissions', 'administrator'],
+    ],
+};
 
 const model = {
     me: null, // {name, role}
@@ -419,8 +425,9 @@ function setTheme(name) {
 
 function shell() {
     const {page} = model.route;
-    const menu = MENU.filter(([first]) => model.me.role !== 'management' || MANAGEMENT_PAGES.includes(first))
-        .filter(([first, , role]) => (!role || role === model.me.role) && (first !== 'shards' || model.overview?.partial));
+    const isVisible = ([first, , role]) => (model.me.role !== 'management' || MANAGEMENT_PAGES.includes(first))
+        && (!role || role === model.me.role) && (first !== 'shards' || model.overview?.partial);
+    const menu = Object.entries(MENU).map(([name, entries]) => [name, entries.filter(isVisible)]).filter(([, entries]) => entries.length > 0);
     return [
         h('a', {
             class: 'skip', href: '#main', key: 'skip', onclick: event => {
@@ -440,7 +447,8 @@ function shell() {
                 },
             }, 'Menu')),
         h('div', {class: 'side' + (model.menuOpen ? ' open' : ''), id: 'menu', key: 'menu'},
-            h('nav', {'aria-label': 'Console'}, h('ul', null, menu.map(([first, text]) => h('li', {key: first},
+            h('nav', {'aria-label': 'Console'}, menu.map(([name, entries]) => h('div', {key: name},
+                h('p', {'aria-hidden': 'true'}, name), h('ul', {'aria-label': name}, entries.map(([first, text]) => h('li', {key: first},
                 h('a', {
                     href: first === '' ? '#/' : link(first),
                     'aria-current': first === (model.route.first === 'messages' ? 'queues' : model.route.first) ? 'page' : null,
@@ -448,7 +456,7 @@ function shell() {
                         model.menuOpen = false;
                         render();
                     },
-                }, text))))),
+                }, text))))))),
             h('section', {class: 'user', 'aria-label': 'User and theme'},
                 h('label', null, h('span', null, 'Theme'), h('select', {
                     name: 'theme', value: theme(), onchange: event => setTheme(event.target.value),

@@ -128,8 +128,11 @@ class RouteDiagnosticsIT {
             channel.basicPublish("shop", "order.new", null, new byte[1]);
             channel.basicPublish("amq.direct", "key" + i, null, new byte[1]);
         }
+        channel.basicPublish("amq.direct", "key19", null, new byte[1]); // a cached route
         channel.waitForConfirmsOrDie(60_000);
 
+        assertThat(monitor.get("/api/exchanges/%2F/amq.direct").json().at("/message_stats/publish_in").asInt())
+                .isEqualTo(21);
         assertThat(monitor.get("/api/why").json().path("unrouted").findValuesAsString("address"))
                 .hasSize(8).containsOnly("amq.direct");
         assertThat(monitor.get("/api/why?subject=shop").json().path("unrouted")).singleElement().satisfies(key -> {

@@ -92,6 +92,9 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
                 .put("internal", spec.internal())
                 .put("bindings", exchange.bindings());
         json.set("arguments", ApiJson.map(spec.arguments()));
+        if (exchange.published() > 0) {
+            json.putObject("message_stats").put("publish_in", exchange.published());
+        }
         String policy = provisioning.policiesOfExchange(exchange.virtualHost(), spec.name()).policy();
         return policy == null ? json : json.put("policy", policy);
     }

@@ -54,7 +54,7 @@ public final class ShardRules {
         DETAIL("GET ((queues|topics|subscriptions)/_/_|why)"),
 
         SUM("GET (overview|vhosts(/_)?|flow|history(/_/_)?|why/history|unrouted|addresses/_/_/routing"
-                + "|route/_/_|queues/_/_/bindings|exchanges/_/_/bindings/source)"),
+                + "|route/_/_|queues/_/_/bindings|exchanges/_/_(/bindings/source)?)"),
 
         /** An array of what belongs to one shard. */
         ROWS("GET (addresses/_/_|events|operations/_|connections/_/channels)"),

@@ -1,4 +1,4 @@
-// Parts shared by the pages for users, permissions and virtual hosts.
+// Parts shared by the pages that create and change resources.
 
 import {h} from '../dom.js';
 import * as api from '../api.js';
@@ -32,6 +32,21 @@ export const actionGroup = (...buttons) => h('div', {class: 'actions', role: 'gr
 export const hostField = ({hosts, params}) => ({
     name: 'vhost', label: 'Virtual host', options: hosts.map(each => [each, each]), value: params.get('vhost') || hosts[0],
 });
+
+/** Reads lines of `name=value`. As on the command line, a value is JSON if it can be. */
+export function parseArguments(text) {
+    return Object.fromEntries(text.split('\n').map(line => line.trim()).filter(Boolean).map(line => {
+        const [, name, value] = /^([^=]+?)\s*=\s*(.*)$/.exec(line) ?? [];
+        if (name === undefined) {
+            throw new InputError('Expected name=value, but found: ' + line);
+        }
+        try {
+            return [name, JSON.parse(value)];
+        } catch (e) {
+            return [name, value];
+        }
+    }));
+}
 
 export function checkName(name) {
     if (name === '.' || name === '..') {

@@ -8,33 +8,83 @@ import {
     table, title,
 } from '../components.js';
 import {publishFields, publish} from './actions.js';
+import {actionGroup, checkName, dialogButton, hostField, parseArguments} from './administration.js';
+import {bindButton, unbindColumns} from './bindings.js';
 import {explainBlocking} from './why.js';
 
 const ORDER = {sort: 'name', reverse: false};
 const MAX_ITEMS = 200;
 
+const published = each => each.message_stats?.publish_in ?? 0;
+
+/** Sets the `rate` of each exchange from its total at the previous poll. */
+function addRates(rows, state) {
+    const id = each => each.vhost + '\0' + each.name;
+    const at = performance.now();
+    for (const each of rows) {
+        const before = state.totals?.get(id(each));
+        each.rate = before === undefined || published(each) < before ? null : 1000 * (published(each) - before) / (at - state.at);
+    }
+    Object.assign(state, {at, totals: new Map(rows.map(each => [id(each), published(each)]))});
+}
+
+function addDialog(context) {
+    let added;
+    return {
+        heading: 'Add an exchange', button: 'Add',
+        fields: [
+            {name: 'name', label: 'Name', required: true},
+            hostField(context),
+            {name: 'type', label: 'Type', options: context.overview.exchange_types.map(each => [each.name, each.name])},
+            {name: 'durable', label: 'Durability', options: [['true', 'durable: survives a restart'], ['false', 'transient']]},
+            {name: 'internal', label: 'Publishers', options: [['false', 'clients and exchanges'], ['true', 'internal: only other exchanges']]},
+            {name: 'arguments', label: 'Arguments', rows: 3, hint: 'Optional; one name=value per line, such as alternate-exchange=unrouted.'},
+        ],
+        action: async ({name, vhost, type, durable, internal, arguments: text}) => {
+            await api.put(api.exchangePath(vhost, checkName(name)),
+                {type, durable: durable === 'true', internal: internal === 'true', arguments: parseArguments(text)});
+            added = exchangeLink(vhost, name);
+            return 'Declared exchange ' + name + '.';
+        },
+        next: () => added,
+    };
+}
+
+const deleteDialog = ({vhost, name, bindings}) => ({
+    heading: 'Delete exchange ' + name, button: 'Delete', danger: true,
+    text: 'This also removes its ' + f.plural(bindings, 'binding') + '. Its producers will get errors; the queues keep their messages.',
+    action: async () => {
+        await api.remove(api.exchangePath(vhost, name));
+        return 'Deleted exchange ' + name + '.';
+    },
+    next: () => link('exchanges'),
+});
+
 export const exchanges = {
     title: () => 'Exchanges',
 
-    load({params}, signal) {
+    async load({params, state}, signal) {
         const vhost = params.get('vhost');
-        return api.get((vhost ? api.path('exchanges', vhost) : '/api/exchanges') + api.query(listQuery(params, ORDER)), signal);
+        const data = await api.get((vhost ? api.path('exchanges', vhost) : '/api/exchanges') + api.query(listQuery(params, ORDER)), signal);
+        addRates(data.items, state);
+        return data;
     },
 
-    view: (data, {params, setParams, hosts}) => [
-        title('Exchanges'),
-        filters(params, setParams, hosts, 'Name'),
+    view: (data, context) => [
+        title('Exchanges', context.canOperate && context.overview && actionGroup(dialogButton('Add exchange…', addDialog(context), context))),
+        filters(context.params, context.setParams, context.hosts, 'Name'),
         panel('All exchanges', table({
             caption: 'Exchanges', rows: data.items, key: each => each.vhost + ' ' + each.name, empty: 'No exchanges.',
-            order: listOrder(params, setParams, ORDER, ['name', 'vhost', 'type']),
+            order: listOrder(context.params, context.setParams, ORDER, ['name', 'vhost', 'type']),
             columns: [
                 {name: 'Name', sort: 'name', cell: each => h('a', {href: exchangeLink(each.vhost, each.name)}, exchangeName(each.name))},
                 {name: 'Type', sort: 'type', cell: each => each.type},
                 {name: 'Virtual host', sort: 'vhost', wide: true, cell: each => each.vhost},
                 {name: 'Bindings', sort: 'bindings', number: true, cell: each => each.name === '' ? h('span', {class: 'muted'}, 'every queue') : f.count(each.bindings)},
+                {name: 'In', number: true, cell: each => f.rate(each.rate)},
                 {name: 'Durability', wide: true, cell: each => each.durable ? 'durable' : 'transient'},
             ],
-        }), pager(data, setParams, 'exchanges')),
+        }), pager(data, context.setParams, 'exchanges')),
     ],
 };
 
@@ -43,10 +93,11 @@ const named = segment => segment === 'amq.default' ? '' : segment;
 export const exchange = {
     title: ({rest}) => 'Exchange ' + exchangeName(named(rest[1])),
 
-    async load({route, me}, signal) {
+    async load({route, me, state}, signal) {
         const [vhost, segment] = route.rest;
         const name = named(segment);
         const info = await api.get(api.exchangePath(vhost, name), signal);
+        addRates([info], state);
         const [bindings, addresses] = await Promise.all([
             name === '' ? [] : api.get(api.exchangePath(vhost, name, 'bindings', 'source'), signal),
             name === '' || me.role === 'management' ? [] : api.get(api.path('addresses', vhost, name), signal).catch(e => {
@@ -59,7 +110,8 @@ export const exchange = {
         return {info, bindings, addresses: addresses.filter(each => each.kind === 'exchange')};
     },
 
-    view({info, bindings, addresses}, {canOperate, done}) {
+    view({info, bindings, addresses}, context) {
+        const {canOperate, done} = context;
         const [address] = addresses;
         const {name, vhost} = info;
         return [
@@ -68,11 +120,14 @@ export const exchange = {
                 !canOperate ? readOnlyHint() : h('button', {type: 'button', onclick: () => showDialog({
                     heading: 'Publish a test message', button: 'Publish', fields: publishFields(''),
                     action: values => publish(vhost, name, values), done,
-                })}, 'Publish…'))),
+                })}, 'Publish…'),
+                canOperate && name !== '' && !name.startsWith('amq.') && dialogButton('Delete…', deleteDialog(info), context))),
             addresses.filter(each => each.waiting.length > 0).map(explainBlocking),
             panel('Details', detailList([
                 ['Virtual host', vhost],
                 ['Type', info.type],
+                ['In', f.rate(info.rate) + ', ' + f.plural(published(info), 'message') + ' since the broker started'],
+                info.policy && ['Policy', h('a', {href: link('policies')}, info.policy)],
                 ['Durability', info.durable ? 'durable' : 'transient'],
                 info.auto_delete && ['Auto-delete', 'when the last binding is removed'],
                 info.internal && ['Internal', 'only other exchanges publish to it'],
@@ -92,8 +147,10 @@ export const exchange = {
                         {name: 'Kind', cell: each => each.destination_type},
                         {name: 'Key', cell: each => h('code', null, each.routing_key)},
                         {name: 'Arguments', wide: true, cell: each => argumentsOf(each.arguments, '')},
+                        ...unbindColumns(context),
                     ],
-                }), bindings.length > MAX_ITEMS && h('p', {class: 'muted'}, 'And ' + f.count(bindings.length - MAX_ITEMS) + ' more.')),
+                }), bindings.length > MAX_ITEMS && h('p', {class: 'muted'}, 'And ' + f.count(bindings.length - MAX_ITEMS) + ' more.'),
+            name !== '' && bindButton({vhost, source: name}, context)),
         ];
     },
 };

@@ -18,13 +18,15 @@ export const overview = {
 
     async load(context, signal) {
         const [why, events, history, unrouted, flow] = await Promise.all([
-            api.get('/api/why', signal), api.get('/api/events?count=8', signal), loadHistory('/api/history', context.state, signal),
+            api.get('/api/why?resources=true', signal), api.get('/api/events?count=8', signal), loadHistory('/api/history', context.state, signal),
             api.get('/api/unrouted', signal), api.get('/api/flow?limit=50', signal),
         ]);
-        return {why, events, history, unrouted, unhealthy: flow.queues.filter(each => each.paused || problemsOf(each).length > 0)};
+        const disks = why.resources.filter(each => each.resource === 'disk');
+        why.resources = why.resources.filter(each => each.holders.some(holder => holder.limited));
+        return {why, disks, events, history, unrouted, unhealthy: flow.queues.filter(each => each.paused || problemsOf(each).length > 0)};
     },
 
-    view({why, events, history, unrouted, unhealthy}, context) {
+    view({why, disks, events, history, unrouted, unhealthy}, context) {
         const last = context.overview;
         if (!last) {
             return [title('Overview'), h('p', {class: 'muted'}, 'Loading…')];
@@ -54,6 +56,8 @@ export const overview = {
                     ['Message memory', meter(
                         memory.message_bytes / Math.max(1, memory.message_limit_bytes),
                         f.bytes(memory.message_bytes) + ' of ' + f.bytes(memory.message_limit_bytes), 'used')],
+                    ...disks.map(each => ['Disk' + f.onShard(each),
+                        meter(each.used / Math.max(1, each.capacity), f.bytes(each.used) + ' of ' + f.bytes(each.capacity), 'used')]),
                     ['Connections', h('a', {href: '#/connections'}, f.count(last.object_totals.connections))],
                     ['Queues', h('a', {href: '#/queues'}, f.count(last.object_totals.queues))],
                     ['Exchanges', h('a', {href: '#/exchanges'}, f.count(last.object_totals.exchanges))],

@@ -8,6 +8,7 @@ import {
     declaredLimits, panel, table, title, capitalized, clientLink, health, tile,
 } from '../components.js';
 import {ACTIONS, getFields, getMessages} from './actions.js';
+import {bindButton, unbindColumns} from './bindings.js';
 import {limitsButton, settingsPanel} from './effective.js';
 import {historyCharts, loadHistory} from './history.js';
 import {linksPanel} from './links.js';
@@ -117,8 +118,9 @@ export const queue = {
                     {name: 'From', cell: each => h('a', {href: exchangeLink(each.vhost, each.source)}, exchangeName(each.source))},
                     {name: 'Key', cell: each => h('code', null, each.routing_key)},
                     {name: 'Arguments', wide: true, cell: each => argumentsOf(each.arguments, '')},
+                    ...unbindColumns(context),
                 ],
-            })),
+            }), bindButton({vhost: info.vhost, destination_type: 'queue', destination: info.name}, context)),
         ];
     },
 };

@@ -3,8 +3,8 @@
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {InputError, filters, health, internalFilter, link, listOrder, listQuery, pager, panel, table, title, usageMeter} from '../components.js';
-import {actionGroup, checkName, dialogButton, hostField} from './administration.js';
+import {filters, health, internalFilter, link, listOrder, listQuery, pager, panel, table, title, usageMeter} from '../components.js';
+import {actionGroup, checkName, dialogButton, hostField, parseArguments} from './administration.js';
 
 const ORDER = {sort: 'name', reverse: false};
 const COLUMNS = [
@@ -14,21 +14,6 @@ const COLUMNS = [
 ].join(',');
 
 const rates = each => each.message_stats;
-
-/** Reads lines of `name=value`. As on the command line, a value is JSON if it can be. */
-function parseArguments(text) {
-    return Object.fromEntries(text.split('\n').map(line => line.trim()).filter(Boolean).map(line => {
-        const [, name, value] = /^([^=]+?)\s*=\s*(.*)$/.exec(line) ?? [];
-        if (name === undefined) {
-            throw new InputError('Expected name=value, but found: ' + line);
-        }
-        try {
-            return [name, JSON.parse(value)];
-        } catch (e) {
-            return [name, value];
-        }
-    }));
-}
 
 function addDialog(context) {
     let added;

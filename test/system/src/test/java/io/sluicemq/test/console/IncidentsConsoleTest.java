@@ -67,7 +67,7 @@ class IncidentsConsoleTest {
             browser.size(1280, 900);
             logIn(stage.shopUrl());
             see("price-feed (user guest) at", "Subscription daily of legacy-reports (user guest) to prices.eur",
-                    "delete the subscription", "repeated redeliveries", "bridge to-warehouse blocked");
+                    "delete the subscription", "repeated redeliveries", "bridge to-warehouse blocked", "Disk", "MESSAGING");
             screenshot("overview");
             assertThat(stage.symptoms()).hasSize(3);
             click("Flow map");
@@ -79,6 +79,7 @@ class IncidentsConsoleTest {
             deleteTheAbandonedSubscription();
             deadLetterThePoisonMessage();
             createResources();
+            editAnExchangeAndAPolicy();
             click("Bridges");
             see("no credit", "On the receiving broker");
             screenshot("bridges");
@@ -138,5 +139,36 @@ class IncidentsConsoleTest {
         see("Added queue sales.audit.", "amount > 5");
         click("sales");
         see("Topic sales", "sales.audit");
+    }
+
+    private void editAnExchangeAndAPolicy() throws IOException {
+        click("Exchanges");
+        click("Add exchange…");
+        submit("dialog", "name", "desk", "type", "topic");
+        see("Exchange desk", "No bindings.");
+        click("Add binding…");
+        submit("dialog", "destination", "returns", "key", "a/b %.#", "arguments", "note=1");
+        see("Bound returns to desk.", "a/b %.#");
+        click("Publish…");
+        submit("dialog", "key", "a/b %.c", "payload", "x");
+        see("1 message since the broker started");
+        screenshot("exchange");
+        click("Unbind…");
+        submit("dialog");
+        see("No bindings.");
+        click("Delete…");
+        submit("dialog");
+        see("Deleted exchange desk.", "All exchanges");
+
+        click("Policies");
+        click("Add policy…");
+        submit("dialog", "name", "short", "pattern", "^returns", "definition", "max-length=4711");
+        click("Edit…");
+        submit("dialog", "pattern", "^refunds");
+        see("^refunds", "4711");
+        screenshot("policies");
+        click("Delete…");
+        submit("dialog");
+        see("Deleted policy short.");
     }
 }

@@ -1,0 +1,75 @@
+// Policies and operator policies.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import {InputError, argumentsOf, panel, table, title} from '../components.js';
+import {actionGroup, checkName, dialogButton, hostField, isAdministrator, parseArguments} from './administration.js';
+
+const TARGETS = ['all', 'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges'];
+
+const KINDS = [
+    {collection: 'policies', noun: 'policy', heading: 'All policies', mayEdit: context => context.canOperate},
+    {collection: 'operator-policies', noun: 'operator policy', heading: 'Operator policies', mayEdit: context => isAdministrator(context.me)},
+];
+
+/** @param policy undefined to add one */
+const editDialog = ({collection, noun}, context, policy) => ({
+    heading: policy ? 'Edit ' + noun + ' ' + policy.name : 'Add ' + noun, button: 'Save',
+    text: 'It applies at once. A length limit or an expiry can remove the messages of the matching queues.',
+    fields: [
+        ...policy ? [] : [{name: 'name', label: 'Name', required: true}, hostField(context)],
+        {name: 'pattern', label: 'Pattern', required: true, value: policy?.pattern, hint: 'A regular expression, such as ^orders.'},
+        {name: 'target', label: 'Applies to', options: TARGETS.map(each => [each, each]), value: policy?.['apply-to'] ?? 'queues'},
+        {name: 'priority', label: 'Priority', type: 'number', value: policy?.priority ?? 0},
+        {
+            name: 'definition', label: 'Definition', rows: 4, required: true, hint: 'One name=value per line, such as max-length=1000.',
+            value: Object.entries(policy?.definition ?? {}).map(([name, value]) => name + '=' + JSON.stringify(value)).join('\n'),
+        },
+    ],
+    action: async values => {
+        const {name, vhost} = policy ?? values;
+        if (!policy && (await api.get(api.path(collection, vhost))).some(each => each.name === name)) {
+            throw new InputError('The ' + noun + ' ' + name + ' already exists.');
+        }
+        await api.put(api.path(collection, vhost, checkName(name)), {
+            pattern: values.pattern, 'apply-to': values.target, priority: Number(values.priority), definition: parseArguments(values.definition),
+        });
+        return 'Saved ' + noun + ' ' + name + '.';
+    },
+});
+
+const deleteDialog = ({collection, noun}, {vhost, name}) => ({
+    heading: 'Delete ' + noun + ' ' + name, button: 'Delete', danger: true,
+    action: async () => {
+        await api.remove(api.path(collection, vhost, name));
+        return 'Deleted ' + noun + ' ' + name + '.';
+    },
+});
+
+const section = (kind, rows, context) => panel(kind.heading, table({
+    caption: kind.heading, rows, key: each => each.vhost + '\n' + each.name, empty: 'None.',
+    columns: [
+        {name: 'Name', cell: each => each.name},
+        {name: 'Virtual host', wide: true, cell: each => each.vhost},
+        {name: 'Pattern', cell: each => h('code', null, each.pattern)},
+        {name: 'Applies to', wide: true, cell: each => each['apply-to']},
+        {name: 'Priority', number: true, wide: true, cell: each => String(each.priority)},
+        {name: 'Definition', cell: each => argumentsOf(each.definition)},
+        ...kind.mayEdit(context) ? [{name: 'Actions', cell: each => actionGroup(
+            dialogButton('Edit…', editDialog(kind, context, each), context, 'Edit ' + each.name),
+            dialogButton('Delete…', deleteDialog(kind, each), context, 'Delete ' + each.name))}] : [],
+    ],
+}), kind.mayEdit(context) && dialogButton('Add ' + kind.noun + '…', editDialog(kind, context), context));
+
+export const policies = {
+    title: () => 'Policies',
+
+    load: ({me}, signal) => Promise.all(KINDS.slice(0, me.role === 'management' ? 1 : KINDS.length)
+        .map(kind => api.get(api.path(kind.collection), signal))),
+
+    view: (lists, context) => [
+        title('Policies'),
+        h('p', {class: 'muted'}, 'The matching policy with the highest priority supplies the default arguments of a queue or exchange.'),
+        lists.map((rows, index) => section(KINDS[index], rows, context)),
+    ],
+};
