@@ -2,6 +2,7 @@ package io.sluicemq.api.admin;
 
 /** The reason why a queue's messages wait. Operators see the {@link #label} and the {@link #advice}. */
 public enum BacklogCause {
+    RETENTION("long retention", "Lower max-age or max-length-bytes with a policy, or raise the limit."),
     PAUSED("paused", "Resume the queue with 'sluicemq resume'."),
     DEAD_LETTERS("blocked dead letters", "Create the dead-letter queue, consume its messages or raise its limit."),
     REDELIVERY_LOOP("repeated redeliveries",

@@ -56,8 +56,11 @@ public final class BacklogAnalysis {
         this.change = queue.trend == null ? now.minus(now) : queue.trend.recentChange(now);
     }
 
-    /** Returns whether the queue holds messages that consumers are meant to remove. */
+    /** Returns whether the queue holds messages that consumers are meant to remove, or is a stream that is full. */
     public boolean exists() {
+        if (queue.options().stream() && !queue.account().hasWaiters() && !queue.facade.disk().isLimited()) {
+            return false;
+        }
         return now.depth() > 0 && !queue.isRemoved() && !queue.options().nonDestructive()
                 && queue.role().has(QueueRole.Rule.ADDRESS_SETTINGS);
     }
@@ -68,7 +71,7 @@ public final class BacklogAnalysis {
     }
 
     public boolean isIncident() {
-        return exists() && (isGrowing() || isLooping() || isStuck());
+        return exists() && (queue.options().stream() || isGrowing() || isLooping() || isStuck());
     }
 
     /** Returns the cause if the backlog is an incident, and otherwise null. */
@@ -117,7 +120,11 @@ public final class BacklogAnalysis {
     // ---- causes
 
     private @Nullable Finding findCause() {
-        if (queue.consumerOperations.isPausedByOperator()) {
+        if (queue.options().stream()) {
+            return finding(BacklogCause.RETENTION,
+                    "the stream has reached a limit before its retention removes messages, and reading frees nothing",
+                    List.of());
+        } else if (queue.consumerOperations.isPausedByOperator()) {
             return finding(BacklogCause.PAUSED, "an operator has paused the deliveries", List.of());
         } else if (queue.dequeue.isDeadLetterBacklogFull()) {
             return finding(BacklogCause.DEAD_LETTERS,

@@ -32,7 +32,7 @@ import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 /** Stages each cause of a backlog, and healthy loads, in virtual time. A step is a tenth of a second. */
 class BacklogAnalysisTest {
 
-    private final TestBroker broker = new TestBroker(2);
+    private final TestBroker broker = JournaledTestBroker.fresh(2);
     private final BrokerAdmin admin = broker.engine.operations(null);
     private final TestClient client = broker.connect(1);
     private final List<Runnable> eachStep = new ArrayList<>();
@@ -234,5 +234,18 @@ class BacklogAnalysisTest {
         }
         assertThat(incidents().backlogs()).hasSize(50).extracting(BacklogView::queue).startsWith("q129");
         assertThat(incidents().omitted()).isEqualTo(79);
+    }
+
+    @Test
+    void shouldReportAStreamOnlyOnceItBlocksAProducer() {
+        configure(AddressRule.of("log").with(AddressConfigKeys.MAX_SIZE_MESSAGES, 400L)
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
+        client.declaresDurable("log", Map.of("x-queue-type", "stream"));
+        eachStep.add(() -> client.publishes(message("", "log", "m")));
+        run(35, 0);
+        assertThat(incidents().backlogs()).isEmpty();
+
+        run(6, 0);
+        assertIncident(BacklogCause.RETENTION, "reading frees nothing");
     }
 }

@@ -10,7 +10,7 @@ import {
 import {publishFields, publish} from './actions.js';
 import {actionGroup, checkName, dialogButton, hostField, parseArguments} from './administration.js';
 import {bindButton, unbindColumns} from './bindings.js';
-import {explainBlocking} from './why.js';
+import {explainBlocking, incidentPanels} from './why.js';
 
 const ORDER = {sort: 'name', reverse: false};
 const MAX_ITEMS = 200;
@@ -98,19 +98,19 @@ export const exchange = {
         const name = named(segment);
         const info = await api.get(api.exchangePath(vhost, name), signal);
         addRates([info], state);
-        const [bindings, addresses] = await Promise.all([
+        const [bindings, why] = await Promise.all([
             name === '' ? [] : api.get(api.exchangePath(vhost, name, 'bindings', 'source'), signal),
-            name === '' || me.role === 'management' ? [] : api.get(api.path('addresses', vhost, name), signal).catch(e => {
-                if (e.status === 404) {
-                    return []; // the exchange has no limit
-                }
-                throw e;
-            }),
+            name === '' || me.role === 'management' ? {} : api.get('/api/why' + api.query({subject: name}), signal),
         ]);
-        return {info, bindings, addresses: addresses.filter(each => each.kind === 'exchange')};
+        const here = (list = []) => list.filter(each => each.vhost === vhost);
+        const isOwn = each => each.kind === 'exchange' && each.address === name;
+        return {
+            info, bindings, addresses: here(why.addresses).filter(isOwn), blocking: here(why.addresses).filter(each => each.waiting.length > 0),
+            incidents: {backlogs: here(why.backlogs).filter(each => each.incident), unrouted: here(why.unrouted).filter(isOwn)},
+        };
     },
 
-    view({info, bindings, addresses}, context) {
+    view({info, bindings, addresses, blocking, incidents}, context) {
         const {canOperate, done} = context;
         const [address] = addresses;
         const {name, vhost} = info;
@@ -122,7 +122,8 @@ export const exchange = {
                     action: values => publish(vhost, name, values), done,
                 })}, 'Publish…'),
                 canOperate && name !== '' && !name.startsWith('amq.') && dialogButton('Delete…', deleteDialog(info), context))),
-            addresses.filter(each => each.waiting.length > 0).map(explainBlocking),
+            blocking.length > 0 && panel('Blocked producers', blocking.map(explainBlocking)),
+            incidentPanels(incidents),
             panel('Details', detailList([
                 ['Virtual host', vhost],
                 ['Type', info.type],

@@ -1,5 +1,7 @@
 package io.sluicemq.test.console;
 
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
@@ -42,7 +44,7 @@ import picocli.CommandLine;
 @Tag("extended")
 class BacklogIncidentsTest {
 
-    private static final ScheduledExecutorService TIMER = Executors.newScheduledThreadPool(2);
+    private static final ScheduledExecutorService TIMER = Executors.newScheduledThreadPool(4);
     private static final List<AutoCloseable> CLIENTS = new ArrayList<>();
     /** The expected cause of each queue. */
     private static final Map<String, String> CAUSES = new TreeMap<>(Map.of(
@@ -76,6 +78,7 @@ class BacklogIncidentsTest {
         }
         stageGroup(feed);
         stageShop();
+        stageStompAndMqtt(feed);
         repeat(25, () -> feed.basicPublish("amq.fanout", "", null, new byte[10]));
     }
 
@@ -112,6 +115,22 @@ class BacklogIncidentsTest {
             producer.send(message);
         });
         CAUSES.put("grouped", "busy_group");
+    }
+
+    /** Both clients subscribe with acknowledgements and then do nothing. */
+    private static void stageStompAndMqtt(Channel feed) throws Exception {
+        bind(feed, "stomp");
+        for (String frames : List.of(
+                "CONNECT\naccept-version:1.2\nhost:/\nlogin:guest\npasscode:guest\n\n\0"
+                        + "SUBSCRIBE\nid:1\ndestination:/queue/stomp\nack:client\n\n\0",
+                "\020\040\0\4MQTT\4\302\0\0\0\6sensor\0\5guest\0\5guest" + "\202\011\0\1\0\4heat\1")) {
+            Socket socket = new Socket("127.0.0.1", broker.amqpPort());
+            CLIENTS.add(socket);
+            socket.getOutputStream().write(frames.getBytes(StandardCharsets.ISO_8859_1));
+        }
+        Channel heater = channel("heater");
+        repeat(100, () -> heater.basicPublish("amq.topic", "heat", MessageProperties.PERSISTENT_BASIC, new byte[10]));
+        CAUSES.putAll(Map.of("stomp", "stalled_consumer", "sensor", "stalled_consumer"));
     }
 
     private static void stageShop() throws Exception {
@@ -192,9 +211,8 @@ class BacklogIncidentsTest {
     void shouldNameTheCauseOfEachIncidentAndOfNothingElse() {
         eventually(() -> assertThat(JsonMapper.shared().readTree(run(new WhyBlockedCommand(), 0, "-o json"))
                 .path("backlogs").valueStream()
-                .collect(Collectors.toMap(each -> each.path("queue").asString(), each -> each.path("cause").asString())))
+                .collect(Collectors.toMap(each -> each.path("queue").asString().replaceAll(".*sensor.*", "sensor"), each -> each.path("cause").asString())))
                 .containsExactlyInAnyOrderEntriesOf(CAUSES));
-        System.out.println(run(new WhyBlockedCommand(), 0, "-o table"));
         eventually(() -> assertThat(run(new WhyBlockedCommand(), 0, "abandoned")).contains(
                 "is growing", "0.0 out per second", "reaches max-size-messages 100000", "Start a consumer"));
         assertThat(run(new WhyBlockedCommand(), 0, "shop")).contains("routes to 1 queue: tight", "1 producer blocked",
@@ -217,8 +235,8 @@ class BacklogIncidentsTest {
             }
             browser.execute("location.hash = '#/flow/exchange/%2F/shop'");
             assertMarked(browser, "Consumer packer.*stalled consumer", "Producer typo.*all unrouted", "Exchange shop.*");
-            browser.execute("location.hash = '#/flow/queue/%2F/distant'");
-            assertMarked(browser, "Queue distant.*growing.*small prefetch", "Consumer distant-worker.*small prefetch");
+            browser.execute("location.hash = '#/flow/queue/%2F/overloaded'");
+            assertMarked(browser, "Queue overloaded.*growing.*too slow", "Consumer overloaded-worker.*too slow");
             assertThat(browser.drainErrors()).isEmpty();
         }
     }
