@@ -207,7 +207,7 @@ public final class BacklogAnalysis {
             return null;
         }
         QueueConsumer worst = stalled.getFirst();
-        String symptom = !worst.isWindowOpen()
+        String symptom = worst.unwrittenBytes() > 0 && (worst.isPresettled() || !worst.isWindowOpen())
                 ? " has not read its messages from the socket"
                 : worst.unsettled() == 0
                         ? " has requested no message"

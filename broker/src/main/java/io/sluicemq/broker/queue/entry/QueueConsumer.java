@@ -99,10 +99,6 @@ public final class QueueConsumer {
     private int unsettled;
     private long settledMessages;
 
-    /** Its {@link #progress} when a sample first found it with unfinished deliveries, and the time of that sample. */
-    private long sampledProgress = -1;
-
-    private long sampledNanos;
     private long unsettledBytes;
     /** Null without slow-consumer settings. */
     public @Nullable ConsumerActivityListener listener;
@@ -253,20 +249,12 @@ public final class QueueConsumer {
     }
 
     /**
-     * Returns how long it has had unfinished deliveries without making progress. Only calls of this method observe the
-     * consumer, so a delivery costs no clock reading.
+     * Returns how long it has had unfinished deliveries without making progress, after taking a sample.
      */
     public long sampleStalledNanos(long nowNanos) {
         boolean unfinished = isPresettled() ? unwrittenBytes() > 0 : unsettled > 0;
-        if (!unfinished || progress() != sampledProgress) {
-            sampledProgress = unfinished ? progress() : -1;
-            sampledNanos = nowNanos;
-        }
-        return nowNanos - sampledNanos;
-    }
-
-    private long progress() {
-        return isPresettled() ? writtenBytes : settledMessages;
+        sampleProgress(nowNanos);
+        return unfinished ? nanosWithoutProgress(nowNanos) : 0;
     }
 
     public ConnectionIdentity client() {
@@ -371,8 +359,11 @@ public final class QueueConsumer {
         return isPresettled() ? largestGrant : Math.max(1, unsettled);
     }
 
-    /** Returns a value that changes with each settlement, or -1 while the consumer only waits for messages. */
+    /** Returns a value that changes with each finished delivery, or -1 while the consumer only waits for messages. */
     private long progress() {
+        if (isPresettled() && unwrittenBytes() > 0) {
+            return 2 * writtenBytes + 1;
+        }
         return unsettled > 0 ? 2 * settledMessages + 1 : freeCredit(1) > 0 ? -1 : 2 * settledMessages;
     }
 
