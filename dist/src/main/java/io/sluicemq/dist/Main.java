@@ -1,6 +1,5 @@
 package io.sluicemq.dist;
 
-import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.HelpRenderer.Section;
 import io.sluicemq.cli.UsageErrorHandler;
@@ -21,6 +20,7 @@ import io.sluicemq.cli.admin.QueueActionCommand;
 import io.sluicemq.cli.admin.ReceiveCommand;
 import io.sluicemq.cli.admin.ReloadCommand;
 import io.sluicemq.cli.admin.RequestCommand;
+import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.SendCommand;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.cli.admin.ShellCompletionCommand;

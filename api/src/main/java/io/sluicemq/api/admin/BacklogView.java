@@ -1,9 +1,9 @@
 package io.sluicemq.api.admin;
 
-import org.jspecify.annotations.Nullable;
+import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import java.util.Comparator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The trend of a queue's backlog and its cause.

@@ -1,14 +1,14 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.message.AddressScope;
-import org.jspecify.annotations.Nullable;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.Optional;
-import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.api.topology.Destination;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Explains backlogs and routes, and changes nothing. The synchronous methods work on the calling thread in time

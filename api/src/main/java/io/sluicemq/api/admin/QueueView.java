@@ -1,8 +1,8 @@
 package io.sluicemq.api.admin;
 
-import org.jspecify.annotations.Nullable;
 import io.sluicemq.api.message.RemovalReason;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A snapshot of a queue. Byte counts include headers, bodies and per-message overhead.

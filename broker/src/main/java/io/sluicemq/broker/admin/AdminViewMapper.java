@@ -33,7 +33,8 @@ final class AdminViewMapper {
     private AdminViewMapper() {}
 
     static ExchangeView exchange(String virtualHost, Exchange<QueueProxy> exchange) {
-        return new ExchangeView(virtualHost, exchange.spec().toDeclaration(), exchange.bindingCount(), exchange.published().sum());
+        return new ExchangeView(virtualHost, exchange.spec().toDeclaration(), exchange.bindingCount(),
+                exchange.published().sum());
     }
 
     static LoopView loop(LoopContext context, SessionRegistry sessions, long requestedNanos) {

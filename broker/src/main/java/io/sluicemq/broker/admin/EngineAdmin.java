@@ -1,6 +1,5 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.admin.DiagnosticsAdmin;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AddressDescriptor;
@@ -14,6 +13,7 @@ import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
+import io.sluicemq.api.admin.DiagnosticsAdmin;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageAction;

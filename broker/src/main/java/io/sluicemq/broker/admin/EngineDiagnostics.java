@@ -1,34 +1,34 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import org.jspecify.annotations.Nullable;
-import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import java.util.function.Function;
-import io.sluicemq.broker.routing.NearestBinding;
 import io.sluicemq.api.admin.AdminCaller;
-import io.sluicemq.api.admin.RoutePreview;
-import java.util.Optional;
-import java.util.HashMap;
-import java.util.stream.Collectors;
-import java.util.PriorityQueue;
-import io.sluicemq.broker.routing.Binding;
-import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.api.topology.Destination;
-import io.sluicemq.broker.queue.BacklogAnalysis;
-import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.api.admin.AdminPublishRequest;
-import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.admin.BacklogView;
+import io.sluicemq.api.admin.BacklogView.Ranking;
+import io.sluicemq.api.admin.DiagnosticsAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.api.admin.RoutePreview;
 import io.sluicemq.api.admin.UnroutedProducerView;
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.queue.BacklogAnalysis;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.NearestBinding;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
-import io.sluicemq.api.admin.DiagnosticsAdmin;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.api.admin.BacklogView.Ranking;
+import org.jspecify.annotations.Nullable;
 
 /** Analyzes backlogs on the loops of their queues, and routes on the published routing table. */
 record EngineDiagnostics(Function<String, VirtualHost> hosts, LoopContext[] contexts, AdminActions actions)

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.metrics;
 
-import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.AuditLogger;

@@ -1,14 +1,14 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.admin.UnroutedProducerView;
-import java.util.List;
-import java.util.Map;
-import java.util.LinkedHashMap;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.HashMap;
-import io.sluicemq.api.message.ConnectionIdentity;
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.api.message.Message;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * Keeps the recent routing keys of one loop's producers whose messages reach no queue. A virtual host evicts only its

@@ -1,32 +1,32 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.broker.settings.AddressFullPolicy;
-import org.jspecify.annotations.Nullable;
-import io.sluicemq.broker.queue.entry.QueueEntry;
-import java.util.Objects;
-import io.sluicemq.api.topology.QueueRole;
-import java.util.LongSummaryStatistics;
-import io.sluicemq.api.message.MessageFilter;
-import java.util.HashMap;
-import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.admin.BacklogCause;
 import io.sluicemq.api.admin.BacklogView;
-import java.util.Comparator;
-import io.sluicemq.broker.settings.AddressLimits;
-import java.util.Locale;
-import java.util.List;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.queue.entry.QueueConsumer;
-import java.util.Map;
-import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
-import java.util.concurrent.TimeUnit;
-import java.util.ArrayList;
-import io.sluicemq.base.CountFormat;
-import java.util.stream.Stream;
-import io.sluicemq.base.LoopOwned;
 import io.sluicemq.api.admin.BacklogView.Finding;
 import io.sluicemq.api.admin.BacklogView.NextLimit;
+import io.sluicemq.api.admin.TrafficSample;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.BacklogTrend.Counts;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the cause of a queue's backlog in its {@link BacklogTrend} and in the state of its consumers. It reads no
@@ -159,7 +159,9 @@ public final class BacklogAnalysis {
                     ? null
                     : finding(BacklogCause.LINK, "the messages wait for a link to another broker", links);
         } else if (!links.isEmpty()) {
-            return change.removed() > 0 && !isBehind() ? null : finding(BacklogCause.OTHER_SHARD, "the messages wait for consumers on other shards", List.of());
+            return change.removed() > 0 && !isBehind()
+                    ? null
+                    : finding(BacklogCause.OTHER_SHARD, "the messages wait for consumers on other shards", List.of());
         } else if (queue.unacked.oldest() instanceof QueueEntry held && held.consumer instanceof QueueConsumer holder
                 && queue.unacked.size() > queue.ready.size()) {
             return finding(BacklogCause.NO_CONSUMER, "no consumer is subscribed, and " + holder.client().label()
@@ -221,7 +223,8 @@ public final class BacklogAnalysis {
     /** Applies if most of the oldest messages have one group, while a consumer has less than its share of the work. */
     private @Nullable Finding busyGroup(List<QueueConsumer> consumers) {
         long share = now.depth() / consumers.size();
-        if (consumers.size() == 1 || consumers.stream().noneMatch(each -> hasCredit(each) && each.unsettled() < share)) {
+        if (consumers.size() == 1
+                || consumers.stream().noneMatch(each -> hasCredit(each) && each.unsettled() < share)) {
             return null;
         }
         Map<String, Integer> sizes = new HashMap<>();

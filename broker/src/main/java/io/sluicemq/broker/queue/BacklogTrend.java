@@ -1,9 +1,9 @@
 package io.sluicemq.broker.queue;
 
-import java.util.concurrent.TimeUnit;
-import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The last three samples of a queue that holds messages. The traffic history samples a queue only in the intervals in

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.routing;
 
-import io.sluicemq.base.StripedCounter;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.base.StripedCounter;
 import io.vavr.collection.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +27,8 @@ public final class Exchange<Q> {
 
     private final Object stamp = new Object();
 
-    private Exchange(ExchangeSpec spec, StripedCounter published, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index,
+    private Exchange(ExchangeSpec spec, StripedCounter published, HashSet<Binding> bindings, int exchangeBindings,
+            BindingIndex<Q> index,
             @Nullable BindingIndex<FilteredTarget<Q>> filtered, @Nullable String alternate) {
         this.alternate = alternate;
         this.spec = spec;
@@ -39,7 +40,8 @@ public final class Exchange<Q> {
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, new StripedCounter(), HashSet.empty(), 0, spec.emptyIndex(), null, spec.alternate());
+        return new Exchange<>(spec, new StripedCounter(), HashSet.empty(), 0, spec.emptyIndex(), null,
+                spec.alternate());
     }
 
     Exchange<Q> withAlternate(@Nullable String other) {
@@ -102,7 +104,8 @@ public final class Exchange<Q> {
                     before.with(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
         }
         int more = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
-        return new Exchange<>(spec, published, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered, alternate);
+        return new Exchange<>(spec, published, bindings.add(binding), exchangeBindings + more,
+                index.with(binding, queue), filtered, alternate);
     }
 
     Exchange<Q> without(Binding binding, @Nullable Q queue) {
@@ -112,7 +115,8 @@ public final class Exchange<Q> {
                     alternate);
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
-        return new Exchange<>(spec, published, bindings.remove(binding), exchangeBindings - fewer, index.without(binding, queue), filtered,
+        return new Exchange<>(spec, published, bindings.remove(binding), exchangeBindings - fewer,
+                index.without(binding, queue), filtered,
                 alternate);
     }
 

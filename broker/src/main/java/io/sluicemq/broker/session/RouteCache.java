@@ -1,7 +1,5 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.base.StripedCounter;
-import java.util.Objects;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
@@ -10,6 +8,7 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.StripedCounter;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.routing.Exchange;
@@ -19,6 +18,7 @@ import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.lang.ref.SoftReference;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,33 +1,33 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.api.consumer.ConsumerSpec;
-import org.junit.jupiter.params.provider.ValueSource;
-import io.sluicemq.broker.settings.AddressFullPolicy;
-import org.junit.jupiter.api.Test;
-import io.sluicemq.broker.settings.AddressRule;
-import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.params.provider.EnumSource;
-import io.sluicemq.api.admin.BacklogCause;
-import io.sluicemq.api.message.MessageFilter;
-import java.util.Map;
-import io.sluicemq.api.admin.BacklogView;
-import io.sluicemq.broker.settings.AddressSettings;
-import java.util.concurrent.TimeUnit;
-import java.util.List;
-import io.sluicemq.api.admin.BrokerAdmin;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.sluicemq.broker.settings.AddressConfigKeys;
-import java.util.Random;
-import org.junit.jupiter.api.BeforeEach;
-import java.util.ArrayList;
 import static io.sluicemq.broker.engine.TestBroker.grouped;
 import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.sluicemq.api.admin.BacklogCause;
+import io.sluicemq.api.admin.BacklogView;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Stages each cause of a backlog, and healthy loads, in virtual time. A step is a tenth of a second. */
 class BacklogAnalysisTest {

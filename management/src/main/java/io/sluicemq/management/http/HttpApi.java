@@ -1,6 +1,5 @@
 package io.sluicemq.management.http;
 
-import io.sluicemq.management.http.resource.RoutePreviewHttpRoutes;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
@@ -36,6 +35,7 @@ import io.sluicemq.management.http.resource.MessageHttpRoutes;
 import io.sluicemq.management.http.resource.MessageImportHttpRoutes;
 import io.sluicemq.management.http.resource.MessageOperationHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
+import io.sluicemq.management.http.resource.RoutePreviewHttpRoutes;
 import io.sluicemq.management.http.resource.SessionHttpRoutes;
 import io.sluicemq.management.http.resource.TopicHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;

@@ -124,7 +124,8 @@ export function declaredLimits(args, brief = false) {
 
 /** The problems of a queue, subscription or topic that its state does not cover. */
 export const problemsOf = each => [
-    ...new Set([...each.problems, ...each.messages_ready > 0 && each.consumers === 0 ? ['no consumer'] : []]),
+    ...new Set([...each.problems, ...each.messages_ready > 0 && each.consumers === 0
+        && each.arguments?.['x-queue-type'] !== 'stream' ? ['no consumer'] : []]),
     ...each.offline_subscriptions > 0 && each.messages > 0 ? [each.offline_subscriptions + ' offline'] : [],
 ];
 

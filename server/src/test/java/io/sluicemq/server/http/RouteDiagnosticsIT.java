@@ -1,22 +1,22 @@
 package io.sluicemq.server.http;
 
-import java.nio.file.Files;
-import java.nio.file.Path;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AfterAll;
-import java.util.Map;
-import org.junit.jupiter.api.io.TempDir;
-import java.time.Duration;
-import com.rabbitmq.client.ConnectionFactory;
-import java.util.List;
-import tools.jackson.databind.JsonNode;
-import io.sluicemq.server.SluiceMQ;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.server.SluiceMQ;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
 
 /** The route preview, and {@code /api/why} for exchanges and topics. */
 class RouteDiagnosticsIT {

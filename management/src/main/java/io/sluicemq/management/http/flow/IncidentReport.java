@@ -1,9 +1,9 @@
 package io.sluicemq.management.http.flow;
 
 import io.sluicemq.api.admin.BacklogView;
-import org.jspecify.annotations.Nullable;
 import io.sluicemq.management.http.route.RecordJson;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** The routes, backlogs and unrouted messages in {@code /api/why} and {@code /api/flow}. Shared with the CLI. */

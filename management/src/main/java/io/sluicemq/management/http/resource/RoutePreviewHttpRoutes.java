@@ -1,30 +1,30 @@
 package io.sluicemq.management.http.resource;
 
-import org.jspecify.annotations.Nullable;
-import io.sluicemq.management.http.route.ApiRequest;
-import java.util.Objects;
-import io.sluicemq.management.http.route.HttpRoute;
-import io.sluicemq.api.admin.RoutePreview;
-import tools.jackson.databind.node.ObjectNode;
-import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.management.http.route.ApiException;
-import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.admin.AdminPublishRequest;
-import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
-import java.util.Comparator;
-import java.nio.charset.StandardCharsets;
-import io.sluicemq.api.topology.SubscriptionInfo;
-import java.util.List;
-import io.sluicemq.api.users.AdminRole;
-import java.util.Map;
-import io.sluicemq.api.topology.RoutingType;
-import io.sluicemq.management.http.route.ApiJson;
-import io.sluicemq.management.http.route.RecordJson;
-import tools.jackson.databind.node.ArrayNode;
+import io.sluicemq.api.admin.RoutePreview;
 import io.sluicemq.api.admin.RoutePreview.RoutedQueue;
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.RecordJson;
+import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The HTTP route that shows where a message would go. It reads only the topology, so a monitor may use it. */
 public record RoutePreviewHttpRoutes(BrokerAdmin broker) {
@@ -71,7 +71,8 @@ public record RoutePreviewHttpRoutes(BrokerAdmin broker) {
     }
 
     private RoutePreview route(ApiRequest call, String host, String name, AdminPublishRequest message) {
-        RoutingType type = call.query("routing_type") instanceof String text ? AddressHttpRoutes.routingType(text) : null;
+        RoutingType type =
+                call.query("routing_type") instanceof String text ? AddressHttpRoutes.routingType(text) : null;
         if (call.query("routing_key") != null || name.isEmpty()) {
             if (type != null) {
                 throw ApiException.badRequest("routing_type applies to an address, and routing_key to an exchange");

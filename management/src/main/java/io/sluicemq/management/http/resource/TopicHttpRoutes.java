@@ -308,7 +308,8 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("waiting_producers", queue.blockedProducers());
         subscription.topics().forEach(json.putArray("topics")::add);
         List<String> problems = new ArrayList<>(health.problemsOf(queue));
-        if (queue.consumers() == 0 && queue.readyMessages() > 0) {
+        if (queue.consumers() == 0 && queue.readyMessages() > 0 && !queue.descriptor().spec().isStream()
+                && !problems.contains("no consumer")) {
             problems.add("no consumer");
         }
         problems.forEach(json.putArray("problems")::add);

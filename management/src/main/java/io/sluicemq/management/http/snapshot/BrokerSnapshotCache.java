@@ -1,7 +1,7 @@
 package io.sluicemq.management.http.snapshot;
 
-import io.sluicemq.api.admin.BacklogView;
 import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BacklogView;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ConnectionView;

@@ -1,7 +1,6 @@
 package io.sluicemq.management.http.snapshot;
 
 import io.sluicemq.api.admin.BacklogCause;
-import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.bridge.BridgeState;

@@ -1,6 +1,5 @@
 package io.sluicemq.interop.shard;
 
-import io.sluicemq.cli.admin.RouteCommand;
 import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,6 +10,7 @@ import io.sluicemq.cli.admin.ExportMessagesCommand;
 import io.sluicemq.cli.admin.ImportMessagesCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.MessageOperationCommand;
+import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.interop.identity.ConsoleBrowser;
 import io.sluicemq.interop.shard.ShardOperator.Result;

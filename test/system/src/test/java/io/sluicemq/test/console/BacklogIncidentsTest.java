@@ -1,44 +1,44 @@
 package io.sluicemq.test.console;
 
-import java.net.Socket;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.io.TempDir;
-import io.sluicemq.server.SluiceMQ;
-import java.util.stream.Collectors;
-import java.nio.file.Path;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Test;
-import java.util.Map;
-import java.util.TreeMap;
-import java.time.Duration;
-import io.sluicemq.cli.admin.RouteCommand;
-import java.util.concurrent.TimeUnit;
-import com.rabbitmq.client.ConnectionFactory;
-import java.util.List;
-import java.io.PrintWriter;
-import java.io.StringWriter;
-import tools.jackson.databind.json.JsonMapper;
-import java.util.concurrent.Executors;
-import java.util.ArrayList;
-import io.sluicemq.cli.admin.WhyBlockedCommand;
-import java.io.IOException;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.cli.admin.RouteCommand;
+import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Stages every incident with real clients beside a healthy load, and reads the command line and the flow map. */
 @Tag("extended")
@@ -211,7 +211,8 @@ class BacklogIncidentsTest {
     void shouldNameTheCauseOfEachIncidentAndOfNothingElse() {
         eventually(() -> assertThat(JsonMapper.shared().readTree(run(new WhyBlockedCommand(), 0, "-o json"))
                 .path("backlogs").valueStream()
-                .collect(Collectors.toMap(each -> each.path("queue").asString().replaceAll(".*sensor.*", "sensor"), each -> each.path("cause").asString())))
+                .collect(Collectors.toMap(each -> each.path("queue").asString().replaceAll(".*sensor.*", "sensor"),
+                        each -> each.path("cause").asString())))
                 .containsExactlyInAnyOrderEntriesOf(CAUSES));
         eventually(() -> assertThat(run(new WhyBlockedCommand(), 0, "abandoned")).contains(
                 "is growing", "0.0 out per second", "reaches max-size-messages 100000", "Start a consumer"));
@@ -234,7 +235,8 @@ class BacklogIncidentsTest {
                 browser.screenshot(Path.of(directory, "incidents.png"));
             }
             browser.execute("location.hash = '#/flow/exchange/%2F/shop'");
-            assertMarked(browser, "Consumer packer.*stalled consumer", "Producer typo.*all unrouted", "Exchange shop.*");
+            assertMarked(browser, "Consumer packer.*stalled consumer", "Producer typo.*all unrouted",
+                    "Exchange shop.*");
             browser.execute("location.hash = '#/flow/queue/%2F/overloaded'");
             assertMarked(browser, "Queue overloaded.*growing.*too slow", "Consumer overloaded-worker.*too slow");
             assertThat(browser.drainErrors()).isEmpty();

@@ -52,7 +52,8 @@ class ConsoleTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String HOSTILE_NAME = "<img src=x onerror=alert(1)>/%2F?#&\"'";
     private static final List<String> PAGES = List.of(
-            "", "flow", "queues", "queues/%2F/orders", "addresses", "policies", "exchanges", "exchanges/%2F/stocks", "connections",
+            "", "flow", "queues", "queues/%2F/orders", "addresses", "policies", "exchanges", "exchanges/%2F/stocks",
+            "connections",
             "messages/%2F/orders", "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders",
             "flow/exchange/%2F/stocks",
             "flow/vhost/%2F/-", "cluster", "why", "users", "permissions", "vhosts", "vhosts/other",

@@ -1,13 +1,13 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.management.http.flow.IncidentReport;
 import io.sluicemq.api.admin.BacklogView;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
-import java.util.Objects;
+import io.sluicemq.management.http.flow.IncidentReport;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import io.sluicemq.cli.text.TerminalEscaper;
-import java.time.Duration;
+import java.util.Objects;
 
 /** Formats the routes, backlogs and unrouted messages in the output of {@code sluicemq why}. */
 final class IncidentReportFormat {

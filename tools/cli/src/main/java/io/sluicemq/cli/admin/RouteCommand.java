@@ -1,19 +1,19 @@
 package io.sluicemq.cli.admin;
 
-import org.jspecify.annotations.Nullable;
-import java.util.List;
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
-import java.util.Map;
-import tools.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.HashMap;
-import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
-import tools.jackson.databind.JsonNode;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq route}: shows the queues that a message would reach. */
 @Command(

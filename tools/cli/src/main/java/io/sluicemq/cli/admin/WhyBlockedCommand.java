@@ -1,11 +1,11 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.management.http.flow.IncidentReport;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.flow.IncidentReport;
 import io.sluicemq.management.http.flow.ResourceReport;
 import io.sluicemq.management.http.flow.WaitReport;
 import java.time.ZoneId;
@@ -112,7 +112,8 @@ public final class WhyBlockedCommand extends BrokerCommand {
         }
         for (JsonNode each : response.path("shards")) {
             ObjectNode part = (ObjectNode) each.deepCopy();
-            for (String field : List.of("addresses", "waits", "resources", "links", "reached", "backlogs", "unrouted")) {
+            for (String field : List.of("addresses", "waits", "resources", "links", "reached", "backlogs",
+                    "unrouted")) {
                 response.path(field).valueStream().filter(item -> item.path("shard").equals(each.path("shard")))
                         .forEach(part.putArray(field)::add);
             }
