@@ -221,6 +221,12 @@
                 <goals>
                   <goal>report-aggregate</goal>
                 </goals>
+                <configuration>
+                  <excludes>
+                    <!-- The libraries that the JUnit extension bundles. -->
+                    <exclude>META-INF/sluicemq/**</exclude>
+                  </excludes>
+                </configuration>
               </execution>
             </executions>
           </plugin>
