@@ -521,6 +521,12 @@ address-settings:
     # Time after which an automatically created queue is deleted if it has had no messages and no consumers.
     # If unset, it is kept.
     #auto-delete-delay: 1h
+    # Time for which a history keeps messages and their events, for `sluicemq trace` and `sluicemq replay`. If
+    # unset, there is no history, or one of a day if `history-max-size` is set.
+    #history-max-age: 6h
+    # Maximum size of the history that the addresses of this pattern share in each virtual host. If unset,
+    # 1GiB.
+    #history-max-size: 10GiB
     # Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and
     # `expiry-address`, it applies to every queue; subscriptions are matched by topic name. Queue arguments
     # take precedence. If unset, it is 10 for auto-created queues and subscriptions that have a dead-letter

@@ -172,6 +172,9 @@ public enum LogEvent {
             "A dead-letter queue, an expiry queue or a divert's target could not be created. Dead letters for it are"
                     + " held, and published messages are refused.",
             "Remove the cause, such as a queue quota, then declare the queue."),
+    HISTORY_NOT_CREATED(4108, Level.WARN,
+            "A stream of a message history could not be created, so that history records nothing.",
+            "Remove the cause, such as exhausted topology memory, then apply the history setting again."),
     XA_REPLIES_DROPPED(4109, Level.WARN,
             "An XA branch committed after a restart or failover. Its direct replies had no requester left.",
             "None if the requesters repeat their requests. Use a durable reply queue for replies that must survive."),

@@ -143,6 +143,16 @@ public final class AddressOptions {
         return with(AddressConfigKeys.DEFAULT_ROUTING_TYPE, type);
     }
 
+    /** Keeps a history of the messages for this long, so that they can be traced and replayed. */
+    public AddressOptions historyMaxAge(Duration age) {
+        return with(AddressConfigKeys.HISTORY_MAX_AGE, age);
+    }
+
+    /** Keeps a history of up to this many bytes, which the matching addresses of a virtual host share. */
+    public AddressOptions historyMaxSize(long bytes) {
+        return with(AddressConfigKeys.HISTORY_MAX_SIZE, bytes);
+    }
+
     /** Sets the slow-consumer thresholds and policy of matching queues. */
     public AddressOptions slowConsumer(SlowConsumerOptions setting) {
         return new AddressOptions(match, values, setting);

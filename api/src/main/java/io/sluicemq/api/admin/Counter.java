@@ -142,6 +142,12 @@ public enum Counter {
     EVICTED_EPISODES("sluicemq_blocking_episodes_evicted_total",
             "Blocking episodes discarded because their history reached its memory limit."),
 
+    // ---- message history
+    MESSAGE_HISTORY_BUFFER_BYTES("sluicemq_message_history_buffer_bytes",
+            "Memory of the history events that are not yet in the journal, at most 4 MiB per event loop."),
+    MESSAGE_HISTORY_LOST("sluicemq_message_history_lost_total",
+            "Events and messages that a history omitted instead of delaying traffic."),
+
     // ---- XA transactions
 
     XA_BRANCHES("sluicemq_xa_branches", "XA branches in any state."),

@@ -20,12 +20,14 @@ public record MessageAction(Kind kind, String exchange, String routingKey, boole
         RETRY,
         DELETE,
         /** Makes a scheduled message ready. */
-        DELIVER;
+        DELIVER,
+        /** Sends a message from a history to a queue. */
+        REPLAY;
 
         /** Returns the states of the messages that the action applies to. */
         public Set<MessageState> states() {
             return switch (this) {
-                case COUNT -> EnumSet.allOf(MessageState.class);
+                case COUNT, REPLAY -> EnumSet.allOf(MessageState.class);
                 case MOVE, COPY, RETRY, DELETE ->
                     EnumSet.of(MessageState.DELAYED, MessageState.READY, MessageState.SCHEDULED);
                 case DELIVER -> EnumSet.of(MessageState.SCHEDULED);

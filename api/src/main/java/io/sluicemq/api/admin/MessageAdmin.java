@@ -58,6 +58,19 @@ public interface MessageAdmin {
         return apply(caller, virtualHost, queue, selection, action, _ -> {}, new CompletableFuture<>());
     }
 
+    /** Searches the virtual host's histories for messages of queues that the caller may read. Fails if it has none. */
+    CompletableFuture<MessageTrace.Result> trace(AdminCaller caller, String virtualHost, HistoryQuery query);
+
+    /**
+     * Like {@link #apply}, for the messages that the histories have recorded for a queue, which need not exist any more.
+     * A completed status has an error if the histories may lack some of them.
+     *
+     * @param action of the kind {@code REPLAY}, with a queue as its target
+     */
+    CompletableFuture<MessageOperationStatus> replay(
+            AdminCaller caller, String virtualHost, String queue, HistoryQuery query, MessageAction action,
+            Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation);
+
     Optional<MessageFormat> messageFormat(String name);
 
     /** Sends valid messages to a queue in order, as {@link #apply} copies them. */

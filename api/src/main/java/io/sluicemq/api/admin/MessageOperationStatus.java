@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param processed the messages that have been counted, or for which the action is durable
  * @param skipped the IDs that selected no message, the unreadable messages, and the dead letters with no route back
  * @param remaining the ready messages in the queue at the end
- * @param error why the operation is blocked or has failed; otherwise null
+ * @param error why the operation is blocked or has failed, or why a completed replay may lack messages; otherwise null
  */
 public record MessageOperationStatus(
         State state, long total, long examined, long processed, long skipped, long remaining,

@@ -149,7 +149,7 @@ public sealed class Message {
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
-        copy.rare = new RareFields(List.of(), nodes, null, null, null);
+        copy.rare = new RareFields(List.of(), nodes, null, null, null, null);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
 
@@ -293,7 +293,7 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message arrivals(@Nullable ArrivalAddresses addresses) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics, rare.retainedBy);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses, rare.linkedTopics, rare.retainedBy, rare.historyId);
         return this;
     }
 
@@ -319,7 +319,7 @@ public sealed class Message {
 
     /** Changes {@link #memoryBytes}. */
     public Message linkedTopics(@Nullable List<String> topics) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics, rare.retainedBy);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, topics, rare.retainedBy, rare.historyId);
         return this;
     }
 
@@ -332,13 +332,29 @@ public sealed class Message {
     }
 
     public Message retainedBy(@Nullable String user) {
-        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, user);
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, user, rare.historyId);
         return this;
     }
 
     /** Returns the ID of the user who published this as a retained message, or null. Its topic is charged to that user. */
     public @Nullable String retainedBy() {
         return rare.retainedBy;
+    }
+
+    /** Changes {@link #memoryBytes}. */
+    public Message historyId(@Nullable HistoryId id) {
+        rare = RareFields.of(rare.hiddenKeys, rare.path, rare.arrivals, rare.linkedTopics, rare.retainedBy, id);
+        return this;
+    }
+
+    /** Returns null if no history records the message, or if it {@link #isUnread}. */
+    public @Nullable HistoryId historyId() {
+        return rare.historyId;
+    }
+
+    /** Returns whether this is a {@link #placeholder}. */
+    public boolean isUnread() {
+        return format == null;
     }
 
     public Message scope(AddressScope value) {
@@ -352,7 +368,7 @@ public sealed class Message {
     }
 
     public Message hiddenKeys(List<String> keys) {
-        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics, rare.retainedBy);
+        rare = RareFields.of(keys, rare.path, rare.arrivals, rare.linkedTopics, rare.retainedBy, rare.historyId);
         return this;
     }
 
@@ -437,7 +453,7 @@ public sealed class Message {
      */
     public Message withoutContent() {
         return new PagedOutMessage(this).notBefore(notBeforeMillis).published(publishedMillis).group(group)
-                .publisherId(publisherId).charge(charge);
+                .publisherId(publisherId).charge(charge).historyId(rare.historyId);
     }
 
     /** Like {@link #withoutContent}, for a recovered message whose record has not been read. It has no format. */
@@ -535,6 +551,7 @@ public sealed class Message {
 
     final int historyBytes() {
         int bytes = rare.arrivals == null ? 0 : rare.arrivals.memoryBytes();
+        bytes += rare.historyId == null ? 0 : HistoryId.MEMORY_BYTES;
         if (rare.linkedTopics != null) {
             bytes += (1 + rare.linkedTopics.size()) * STRING_BYTES + (int) length(rare.linkedTopics);
         }
@@ -546,15 +563,16 @@ public sealed class Message {
 
     /** Fields that most messages lack share one reference, which keeps a message at 96 bytes. */
     private record RareFields(List<String> hiddenKeys, List<String> path, @Nullable ArrivalAddresses arrivals,
-            @Nullable List<String> linkedTopics, @Nullable String retainedBy) {
-        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null, null);
+            @Nullable List<String> linkedTopics, @Nullable String retainedBy, @Nullable HistoryId historyId) {
+        static final RareFields NONE = new RareFields(List.of(), List.of(), null, null, null, null);
 
         static RareFields of(
                 List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals,
-                @Nullable List<String> topics, @Nullable String retainedBy) {
+                @Nullable List<String> topics, @Nullable String retainedBy, @Nullable HistoryId historyId) {
             return keys.isEmpty() && path.isEmpty() && arrivals == null && topics == null && retainedBy == null
-                    ? NONE
-                    : new RareFields(keys, path, arrivals, topics, retainedBy);
+                    && historyId == null
+                            ? NONE
+                            : new RareFields(keys, path, arrivals, topics, retainedBy, historyId);
         }
     }
 

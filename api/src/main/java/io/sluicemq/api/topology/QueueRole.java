@@ -20,7 +20,10 @@ public enum QueueRole {
     RETAINED(Rule.HOST_ACCOUNT),
 
     /** Holds confirmed messages that wait for capacity, so they must not use any. */
-    DEFERRAL();
+    DEFERRAL(),
+
+    /** A stream of a message history. Only the broker writes, reads and deletes it, and no quota counts it. */
+    HISTORY();
 
     /** A rule from which some roles are exempt. */
     public enum Rule {

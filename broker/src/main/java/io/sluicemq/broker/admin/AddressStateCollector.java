@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
@@ -85,7 +86,7 @@ public record AddressStateCollector(
                 ? named(filter.name(), filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
                         context.loop, () -> context.queues, BatchedLoopQuery.QUEUES,
-                        queue -> queueAccount(queue, filter))));
+                        queue -> queue.role() == QueueRole.HISTORY ? null : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, filter::includes));
         }

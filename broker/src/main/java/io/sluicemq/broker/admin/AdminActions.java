@@ -62,6 +62,11 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
             return future.isDone();
         }
 
+        /** Runs the task on the session's loop when the action has ended, however it ends. */
+        void onEnd(Runnable task) {
+            future.whenComplete((_, _) -> loop().execute(task));
+        }
+
         void done(T result) {
             future.complete(result);
         }

@@ -15,11 +15,13 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.DiagnosticsAdmin;
 import io.sluicemq.api.admin.ExchangeView;
+import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.OperationRejectedException;
@@ -189,7 +191,7 @@ public final class EngineAdmin implements BrokerAdmin {
                     LimitsView limits =
                             AdminViewMapper.limits(account == null ? AddressLimits.UNLIMITED : account.limits());
                     return Optional.of(new VirtualHostView(
-                            name, table.queueCount(), table.exchangeCount(), sums.ready, sums.unsettled,
+                            name, host.queueCount(), table.exchangeCount(), sums.ready, sums.unsettled,
                             sums.delayed, sums.consumers, sums.rates, limits,
                             account == null ? 0 : account.usedBytes(),
                             account == null ? 0 : account.usedMessages()));
@@ -255,7 +257,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public int queueCount(String virtualHost) {
-        return host(virtualHost).table().queueCount();
+        return host(virtualHost).queueCount();
     }
 
     @Override
@@ -274,7 +276,9 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     private static List<QueueDescriptor> descriptors(String virtualHost, List<QueueProxy> queues) {
-        return queues.stream().map(proxy -> AdminViewMapper.info(virtualHost, proxy)).toList();
+        // The streams of a history would otherwise count as a backlog in every total.
+        return queues.stream().filter(QueueProxy::isRoutable).map(proxy -> AdminViewMapper.info(virtualHost, proxy))
+                .toList();
     }
 
     @Override
@@ -547,10 +551,33 @@ public final class EngineAdmin implements BrokerAdmin {
             MessageAction messageAction,
             Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
         OperationAudit audit = new OperationAudit(
-                selection, messageAction, description -> audit(caller, virtualHost, queue, description));
+                OperationAudit.describe(selection), messageAction,
+                description -> audit(caller, virtualHost, queue, description));
         return actions.begin(caller, virtualHost, action -> new MessageOperation(
                 action, queue, messageAction, progress.andThen(audit::onProgress), audit::onEnd, cancellation)
                 .start(selection));
+    }
+
+    @Override
+    public CompletableFuture<MessageTrace.Result> trace(AdminCaller caller, String virtualHost, HistoryQuery query) {
+        return actions.begin(caller, virtualHost, action -> {
+            new TraceOperation(action, query).start();
+            String description = "traced messages" + OperationAudit.describe(query);
+            recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, "", caller + " " + description);
+            AuditLogger.logChange(LogEvent.ADMIN_ACTION, caller.toString(),
+                    description + " in vhost '" + virtualHost + "'");
+        });
+    }
+
+    @Override
+    public CompletableFuture<MessageOperationStatus> replay(
+            AdminCaller caller, String virtualHost, String queue, HistoryQuery query, MessageAction messageAction,
+            Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
+        OperationAudit audit = new OperationAudit(
+                OperationAudit.describe(query), messageAction, text -> audit(caller, virtualHost, queue, text));
+        return actions.begin(caller, virtualHost, action -> new MessageOperation(
+                action, queue, messageAction, progress.andThen(audit::onProgress), audit::onEnd, cancellation)
+                .start(query));
     }
 
     @Override

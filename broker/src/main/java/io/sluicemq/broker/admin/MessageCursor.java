@@ -53,13 +53,16 @@ final class MessageCursor {
         this.taker = takes ? session.consumers().newTaker(name) : null;
         this.after = cursor.split(":", 2)[0];
         this.deferral = cursor.substring(Math.min(cursor.length(), after.length() + 1));
+        this.filter = parse(session, selection.selector(), BrokerError.Kind.QUEUE, name);
+    }
+
+    /** Returns null for a blank selector, and rejects the operation on the named resource for an invalid one. */
+    static @Nullable MessageFilter parse(ServerSession session, String selector, BrokerError.Kind kind, String name) {
         try {
-            this.filter = selection.selector().isBlank()
-                    ? null
-                    : requireNonNull(session.host().filters()).apply(selection.selector());
+            return selector.isBlank() ? null : requireNonNull(session.host().filters()).apply(selector);
         } catch (IllegalArgumentException e) {
             throw new OperationRejectedException(new BrokerError.InvalidArgument(
-                    BrokerError.Kind.QUEUE, name, session.virtualHost(), "selector", String.valueOf(e.getMessage())));
+                    kind, name, session.virtualHost(), "selector", String.valueOf(e.getMessage())));
         }
     }
 

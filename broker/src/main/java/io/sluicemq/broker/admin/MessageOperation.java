@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageAction.Kind;
 import io.sluicemq.api.admin.MessageOperationStatus;
@@ -64,6 +65,9 @@ final class MessageOperation {
     /** Null for an import, whose messages are all pending from the start. */
     private @Nullable MessageCursor messages;
 
+    /** Takes the place of {@link #messages} in a replay. */
+    private @Nullable ReplayCursor history;
+
     private boolean hasMore;
     private boolean cancelled;
     private int batchSize = MAX_BATCH;
@@ -105,6 +109,14 @@ final class MessageOperation {
         checkTargetAndStart();
     }
 
+    void start(HistoryQuery query) {
+        history = new ReplayCursor(action, queue, query);
+        hasMore = true;
+        limit = query.limit();
+        missingIds = query.ids().size();
+        checkTargetAndStart();
+    }
+
     void start(List<Message> imported) {
         for (Message each : imported) {
             each.retainBody();
@@ -121,12 +133,24 @@ final class MessageOperation {
             error = notAllowed("cannot move messages from a queue to itself");
         } else if (messageAction.kind() == Kind.MOVE || messageAction.kind() == Kind.COPY) {
             error = session.producers().checkPublishAccess(messageAction.exchange(), messageAction.routingKey());
+        } else if (messageAction.kind() == Kind.REPLAY) {
+            error = checkReplayTarget();
         }
         if (error == null) {
             advance();
         } else {
             end(error);
         }
+    }
+
+    private @Nullable BrokerError checkReplayTarget() {
+        String name = messageAction.routingKey();
+        if (session.producers().checkPublishAccess("", name) instanceof BrokerError refusal) {
+            return refusal;
+        }
+        // An internal queue would pass the message on to its original address.
+        return session.host().table().queue(name) instanceof QueueProxy target
+                && !target.ownership().is(Ownership.Kind.INTERNAL) ? null : session.host().noQueue(name);
     }
 
     private boolean onlyCounts() {
@@ -142,6 +166,8 @@ final class MessageOperation {
         session.loop().execute(() -> action.guarded(() -> {
             if (cancelled || action.isDone() || (pending.isEmpty() && (!hasMore || processed >= limit))) {
                 end(null);
+            } else if (pending.isEmpty() && history != null) {
+                history.next((int) Math.min(batchSize, limit - processed), this::onSlice);
             } else if (pending.isEmpty()) {
                 requireNonNull(messages).next((int) Math.min(batchSize, limit - processed), this::onSlice);
             } else if (onlyCounts()) {
@@ -232,6 +258,8 @@ final class MessageOperation {
         }
         if (messageAction.kind() == Kind.RETRY) {
             return retry(transaction, message);
+        } else if (messageAction.kind() == Kind.REPLAY) {
+            return replay(transaction, message);
         }
         Message copy = message.republished(messageAction.exchange(), messageAction.routingKey(), now());
         // A direct reply is not stored, and is dropped if its requester has disconnected.
@@ -243,13 +271,25 @@ final class MessageOperation {
         DeadLetterEvent death = message.deaths().getFirst();
         QueueProxy failed = session.host().table().queue(death.queue());
         // An internal queue passes a message on to its address, which an imported history can choose.
-        if (failed == null || session.producers().checkPublishAccess("", death.queue()) != null
+        if (failed == null || !failed.isRoutable() || session.producers().checkPublishAccess("", death.queue()) != null
                 || (failed.ownership().is(Ownership.Kind.INTERNAL)
                         && session.producers().checkPublishAccess(death.exchange(), death.routingKey()) != null)) {
             return false;
         }
         transaction.enqueue(message.republished(death.exchange(), death.routingKey(), now())
                 .arrivedBy(Objects.requireNonNullElse(death.arrivalAddress(), death.publishAddress())), failed);
+        return true;
+    }
+
+    /** Keeps the address that consumers dispatch on, and drops the time-to-live and delivery time. */
+    private boolean replay(LocalTransaction transaction, Message message) {
+        QueueProxy target = session.host().table().queue(messageAction.routingKey());
+        if (target == null || checkReplayTarget() != null) {
+            return false;
+        }
+        Message copy = message.deadLettered(message.exchange(), message.routingKey(), List.of(), message.deaths())
+                .historyId(requireNonNull(message.historyId()).nextHop());
+        transaction.enqueue(copy, target);
         return true;
     }
 
@@ -273,8 +313,9 @@ final class MessageOperation {
         pending.reversed().forEach(Match::release); // this order saves the queue a search for each position
         pending.clear();
         onEnd.accept(status(state, 0, error));
+        BrokerError reason = state == State.COMPLETED && history != null ? history.incompleteness() : error;
         Consumer<Long> respond =
-                remaining -> action.complete(processed == 0 ? error : null, status(state, remaining, error));
+                remaining -> action.complete(processed == 0 ? error : null, status(state, remaining, reason));
         if (action.isDone() || messages == null || error instanceof BrokerError.AccessRefused) {
             respond.accept(0L);
         } else {

@@ -1,11 +1,13 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.LoopOwned;
+import java.time.Instant;
 import java.util.Locale;
 import java.util.function.Consumer;
 
@@ -15,13 +17,13 @@ final class OperationAudit {
 
     private static final int MAX_CHARACTERS = 150;
 
-    private final MessageSelection selection;
+    private final String selection;
     private final MessageAction messageAction;
     private final Consumer<String> log;
     private boolean started;
 
     /** @param log receives a text that the name of the queue completes */
-    OperationAudit(MessageSelection selection, MessageAction messageAction, Consumer<String> log) {
+    OperationAudit(String selection, MessageAction messageAction, Consumer<String> log) {
         this.selection = selection;
         this.messageAction = messageAction;
         this.log = log;
@@ -38,8 +40,19 @@ final class OperationAudit {
                 ? ""
                 : (exchange.isEmpty() ? " to queue '" : " with key '") + messageAction.routingKey() + "'";
         log.accept("started to " + messageAction.kind().label() + " messages"
-                + quote(" matching ", selection.selector())
-                + quote(" with the IDs ", String.join(",", selection.ids())) + exchange + key + " from the queue");
+                + selection + exchange + key + " from the queue");
+    }
+
+    /** Describes the conditions of a trace or replay. */
+    static String describe(HistoryQuery query) {
+        return quote(" matching ", query.selector()) + quote(" with the IDs ", String.join(",", query.ids()))
+                + quote(" with the reason ", query.reason())
+                + (query.sinceMillis() == 0 ? "" : " since " + Instant.ofEpochMilli(query.sinceMillis()))
+                + (query.untilMillis() == Long.MAX_VALUE ? "" : " until " + Instant.ofEpochMilli(query.untilMillis()));
+    }
+
+    static String describe(MessageSelection selection) {
+        return quote(" matching ", selection.selector()) + quote(" with the IDs ", String.join(",", selection.ids()));
     }
 
     private static String quote(String label, String text) {

@@ -4,10 +4,12 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.trace.HistoryRecorder;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +22,9 @@ public interface RoutingView {
     RoutingTable<QueueProxy> table();
 
     RoutingRules rules();
+
+    /** Returns the recorder of a loop, which only that loop may use. */
+    HistoryRecorder history(LoopContext here);
 
     /** Returns false if {@link #multicastAccount} is null for every address. */
     boolean mayLimitMulticastAddresses();

@@ -26,6 +26,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.trace.RecordReference;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.IdentityHashMap;
@@ -204,9 +205,15 @@ public final class DeadLetterPublisher {
             context.disk.onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
             context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
         }
+        recordDeadLetter(source, deadLetter, targets);
         admission.submit(
                 new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised),
                 source.queue());
+    }
+
+    void recordDeadLetter(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
+        host.history(context).onDeadLettered(
+                source.queue(), source.message().historyId(), deadLetter, targets.toArray(QueueProxy[]::new));
     }
 
     void drop(SourceMessage source) {
@@ -312,6 +319,7 @@ public final class DeadLetterPublisher {
         @Override
         protected void onAdmitted() {
             QueueProxy[] targets = targets();
+            host.history(context).onDropped(message().historyId(), routed(), targets);
             if (targets.length == 0) {
                 finish();
                 return;
@@ -344,8 +352,10 @@ public final class DeadLetterPublisher {
             RoutingResult route = admitted.plus(host.lateSubscribers(message, routed()));
             long position = BrokerJournal.NONE;
             int share = 0;
+            QueueProxy stream = host.history(context).streamFor(message, route.size());
             if (route.isJournaled(message.durable())) {
-                position = context.journal().append(message, route.journaledIds(message.durable()), source.removal());
+                position = context.journal().append(message,
+                        RecordReference.queueIds(route.journaledIds(message.durable()), stream), source.removal());
                 if (position == BrokerJournal.NONE) {
                     return false;
                 }
@@ -353,6 +363,7 @@ public final class DeadLetterPublisher {
             } else {
                 message.published(context.loop.currentTimeMillis());
             }
+            host.history(context).store(stream, message, position, share);
             route.share(message, admitted.size(), context.memory);
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
@@ -412,6 +423,7 @@ public final class DeadLetterPublisher {
                 return;
             }
             context.counters.addDropped(RemovalReason.of(source.reason()));
+            host.history(context).onRefused(message().historyId(), error);
             finish();
         }
 

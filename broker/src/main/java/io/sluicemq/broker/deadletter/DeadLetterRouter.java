@@ -179,6 +179,7 @@ final class DeadLetterRouter {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
                     + deadLetter.routingKey() + "'");
         } else if (targets.isEmpty()) {
+            publisher.recordDeadLetter(source, deadLetter, targets);
             publisher.drop(source);
         } else if (atLeastOnce) {
             submitWithinLengthLimits(source, table, deadLetter, targets);

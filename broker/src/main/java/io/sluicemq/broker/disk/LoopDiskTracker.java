@@ -1,5 +1,6 @@
 package io.sluicemq.broker.disk;
 
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
@@ -22,6 +23,8 @@ public final class LoopDiskTracker {
 
     /** Many source queues can share a dead-letter queue, so each gets only a small part of what is left. */
     private static final int DEAD_LETTER_WEIGHT = 16;
+
+    private static final double MAX_KEPT_HISTORY = 0.875;
 
     /** The bytes that a queue has dead-lettered to a queue at its limit, which has no producers of its own to block. */
     private record DeadLettered(QueueDiskState target, long bytes) {}
@@ -211,6 +214,10 @@ public final class LoopDiskTracker {
             return queue.disk().limit(false, false) || changed;
         }
         long bytes = storedBytes(queue);
+        if (queue.role() == QueueRole.HISTORY) {
+            shrinkHistory(queue, bytes, report);
+            return false;
+        }
         long weightedBytes = bytes + DEAD_LETTER_WEIGHT * deadLetteredBytes(queue);
         boolean wasLimited = queue.disk().isLimited();
         boolean limited = shares.limits(queue.holder(), weightedBytes, wasLimited);
@@ -221,6 +228,19 @@ public final class LoopDiskTracker {
             report.add(queue.holder(), bytes, limited);
         }
         return queue.disk().limit(limited, limited && shares.limits(queue.holder(), 0, false));
+    }
+
+    /** A history gives up its oldest part before any holder can reach its limit. */
+    private void shrinkHistory(Queue stream, long bytes, Report report) {
+        if (bytes > 0) {
+            report.add(stream.holder(), bytes, false);
+        }
+        if (bytes > 0 && shares.isContended() && !stream.isFrozen()) {
+            // The ratio of free to used space falls from 1 as the disk fills, so the steps grow.
+            long keptBytes =
+                    (long) (bytes * Math.min(MAX_KEPT_HISTORY, (double) shares.freeBytes() / shares.usedBytes));
+            loop.execute(() -> stream.shrinkStream(keptBytes));
+        }
     }
 
     private boolean markPublishers(Queue queue, RetainedTopics topics, Report report) {

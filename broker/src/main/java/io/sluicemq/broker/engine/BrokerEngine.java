@@ -380,8 +380,11 @@ public final class BrokerEngine implements BridgeBroker {
      */
     public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        contexts[0].loop
-                .execute(() -> afterWaitingWrites(0, () -> checkpoints.checkpointNow(() -> done.complete(null))));
+        contexts[0].loop.execute(() -> afterWaitingWrites(0, () -> {
+            var _ = CompletableFuture.allOf(hosts.values().stream().filter(host -> !host.placement().isFrozen())
+                    .map(host -> host.histories.stop()).toArray(CompletableFuture<?>[]::new))
+                    .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
+        }));
         return done;
     }
 

@@ -9,6 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -41,6 +42,11 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     @Override
     public QueueSpec spec() {
         return queue.spec();
+    }
+
+    /** Returns false for the stream of a history, which must not receive a client's message by its name. */
+    public boolean isRoutable() {
+        return queue.role() != QueueRole.HISTORY;
     }
 
     /** Returns whether every shard of the virtual host has a partition of the queue. */

@@ -73,7 +73,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         boolean persistsAll = false;
         boolean selective = !filters.isEmpty() || anycast != null || arrivals != null;
         for (QueueProxy target : targets) {
-            selective |= target.queue().options().isSelective();
+            selective |= target.queue().options().isSelective() || !target.isRoutable();
             persistsAll |= target.queue().options().quorum() || target.queue().options().stream();
             journaled += target.queue().isJournaled() ? 1 : 0;
         }
@@ -130,7 +130,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {
             QueueProxy target = targets[i];
-            if (target.queue().options().accepts(properties, publisher)
+            if (target.isRoutable() && target.queue().options().accepts(properties, publisher)
                     && BindingFilter.anyAccepts(filters.get(target), properties)
                     && !crossesWith(target, matching, count)) {
                 matching[count++] = target;
@@ -141,7 +141,8 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         }
         if (anycast != null) {
             for (Address<QueueProxy> address : anycast.addresses) {
-                QueueProxy chosen = address.nextAnycastQueue(queue -> properties.satisfy(queue.selector()));
+                QueueProxy chosen =
+                        address.nextAnycastQueue(queue -> queue.isRoutable() && properties.satisfy(queue.selector()));
                 if (chosen != null && !Arrays.asList(matching).contains(chosen)) {
                     matching[count++] = chosen;
                 }

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.store.ChunkSequence;
@@ -49,7 +50,8 @@ import org.jspecify.annotations.Nullable;
  *  text       bytes(varint) UTF-8
  *  header     If the sign bit of headerBytes is set, extension flags (u8) and their fields precede the header, in the
  *             order of their bits. 1: {@link Message#publisherId} (i64); 2: arrivals;
- *             8: {@link Message#linkedTopics}, as count(varint) text*; 16: {@link Message#retainedBy} (text)
+ *             8: {@link Message#linkedTopics}, as count(varint) text*; 16: {@link Message#retainedBy} (text);
+ *             32: {@link HistoryId}, as history(i32) number(i64) hop(i16)
  *  body       the rest, bodyBytes long. If the sign bit of bodyBytes is set, the other bits are the length of a chunked
  *             body, and the rest is a copy of its first bytes and the ID (i64) of its {@link ChunkSequence}.
  * </pre>
@@ -85,7 +87,8 @@ public final class MessageRecord {
     private static final int ARRIVALS = 2;
     private static final int LINKED_TOPICS = 8;
     private static final int RETAINED_BY = 16;
-    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS | LINKED_TOPICS | RETAINED_BY;
+    private static final int HISTORY_ID = 32;
+    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS | LINKED_TOPICS | RETAINED_BY | HISTORY_ID;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -174,12 +177,14 @@ public final class MessageRecord {
         return (message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER)
                 | (message.arrivals() == null ? 0 : ARRIVALS)
                 | (message.linkedTopics() == null ? 0 : LINKED_TOPICS)
-                | (message.retainedBy() == null ? 0 : RETAINED_BY);
+                | (message.retainedBy() == null ? 0 : RETAINED_BY)
+                | (message.historyId() == null ? 0 : HISTORY_ID);
     }
 
     private static int extensionBytes(Message message) {
         int flags = extensionFlags(message);
-        return (flags == 0 ? 0 : 1) + ((flags & PUBLISHER) == 0 ? 0 : Long.BYTES);
+        return (flags == 0 ? 0 : 1) + ((flags & PUBLISHER) == 0 ? 0 : Long.BYTES)
+                + ((flags & HISTORY_ID) == 0 ? 0 : HistoryId.ENCODED_BYTES);
     }
 
     private static void putExtensions(ByteBuffer target, int flags, Message message) {
@@ -195,6 +200,11 @@ public final class MessageRecord {
         }
         if (message.retainedBy() instanceof String user) {
             NumberCodec.putText(target, user);
+        }
+        if (message.historyId() instanceof HistoryId id) {
+            NumberCodec.putInt(target, id.history());
+            NumberCodec.putLong(target, id.number());
+            NumberCodec.putShort(target, id.hop());
         }
     }
 
@@ -564,6 +574,7 @@ public final class MessageRecord {
         ArrivalAddresses arrivals = (extensions & ARRIVALS) == 0 ? null : readArrivals(p);
         List<String> linkedTopics = (extensions & LINKED_TOPICS) == 0 ? null : readTexts(p);
         String retainedBy = (extensions & RETAINED_BY) == 0 ? null : NumberCodec.readText(p);
+        HistoryId historyId = (extensions & HISTORY_ID) == 0 ? null : readHistoryId(p);
         byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
         if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
@@ -594,7 +605,15 @@ public final class MessageRecord {
             message = message.deadLettered(exchange, routingKey, extraKeys, deaths);
         }
         return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals)
-                .linkedTopics(linkedTopics).retainedBy(retainedBy);
+                .linkedTopics(linkedTopics).retainedBy(retainedBy).historyId(historyId);
+    }
+
+    private static HistoryId readHistoryId(ByteBuffer p) throws MalformedRecordException {
+        NumberCodec.require(p, HistoryId.ENCODED_BYTES);
+        HistoryId id = new HistoryId(
+                NumberCodec.readInt(p), NumberCodec.readLong(p), (short) NumberCodec.unsignedShortAt(p, p.position()));
+        p.position(p.position() + Short.BYTES);
+        return id;
     }
 
     private static ArrivalAddresses readArrivals(ByteBuffer p) throws MalformedRecordException {

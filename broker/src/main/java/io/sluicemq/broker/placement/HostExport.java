@@ -71,7 +71,9 @@ public final class HostExport implements VirtualHostStore.Export {
         this.contexts = contexts;
         this.home = host.home();
         this.pin = journal.pin((_, _) -> true);
-        takeSnapshot();
+        // If the freeze has ended, the snapshot reports that.
+        var _ = host.placement().whenIdle().thenCompose(_ -> host.histories.stop())
+                .whenComplete((_, _) -> takeSnapshot());
     }
 
     /**

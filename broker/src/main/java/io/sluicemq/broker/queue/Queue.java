@@ -36,6 +36,7 @@ import io.sluicemq.broker.queue.stream.StreamMessages;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.HistorySettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
@@ -58,6 +59,7 @@ public final class Queue {
     private final QueueAlarmState alarm = new QueueAlarmState();
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
+    private final SnapshotRef<@Nullable HistorySettings> history = new SnapshotRef<@Nullable HistorySettings>(null);
     private final QueueDiskState disk = new QueueDiskState();
     private @Nullable QueueLocks lockHolder;
 
@@ -116,12 +118,23 @@ public final class Queue {
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
         parts.dispatcher.setMaxRate(settings.dispatchRateOf(spec()));
+        history.publish(settings.historyOf(spec()));
         RateLimiter.Rate rate = settings.publishRateOf(spec());
         if (publishRate() instanceof PublishRateLimit limit) {
             limit.limiter().setRate(rate);
         } else if (rate.isLimited()) {
             publishRate.publish(PublishRateLimit.of("queue '" + name() + "'", rate));
         }
+    }
+
+    /** Returns the epoch time up to which the stream of a history has discarded entries; 0 if none since its start. */
+    public long discardedUntilMillis() {
+        return parts.tracer.discardedUntilMillis();
+    }
+
+    /** Returns the history that applies to the queue, or null. May be called on any loop. */
+    public @Nullable HistorySettings history() {
+        return history.get();
     }
 
     /** Returns null if the queue has never had a rate limit for its producers. May be called on any loop. */
@@ -278,6 +291,7 @@ public final class Queue {
     /** Starts the queue's timers and enforces its limits. */
     public void start() {
         parts.loop().assertCurrent();
+        parts.tracer.start();
         parts.dequeue.deadLetterBacklog().start();
         if (persistence.isRecoveredAsDeleted()) {
             remove();
@@ -463,7 +477,7 @@ public final class Queue {
         parts.enqueueHandler.enqueuePromised(messages, reserved);
     }
 
-    /** Drops the oldest messages of a stream until their headers and bodies have at most this size. May take a while. */
+    /** Drops the oldest messages of a stream as if its size limit were this low, once. May take a while. */
     public void shrinkStream(long maxBytes) {
         parts.overflow.shrinkStream(maxBytes);
     }

@@ -211,7 +211,7 @@ final class QueueCoordinator extends QueueState {
                 return rates.totalsWith(ready.size(), facade.gauges().unsettled());
             });
         }
-        if (!removed) {
+        if (!removed && role() != QueueRole.HISTORY) {
             services.history().onChanged(traffic);
         }
     }
@@ -340,6 +340,7 @@ final class QueueCoordinator extends QueueState {
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
         dequeue.countRemoved(reason, count);
         int resident = ready.resident();
+        tracer.onCleared(reason, count + resident);
         long residentBytes = ready.sizeBytes(); // nothing is paged any more
         Supplier<@Nullable QueueEntry> taken = ready.takeResident();
         services.counters().add(Counter.READY_MESSAGES, -resident);

@@ -22,6 +22,7 @@ import io.sluicemq.broker.metrics.LoopMetrics;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.trace.HistoryAccess;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
@@ -46,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  * <p>No rule depends on the form of a name, and an argument can only require more permissions.
  */
 @LoopOwned
-final class Authorizer {
+final class Authorizer implements HistoryAccess {
 
     private static final String DEFAULT_EXCHANGE = "";
     private static final String TOPIC_EXCHANGE = "amq.topic";
@@ -197,6 +198,9 @@ final class Authorizer {
 
     @Nullable
     BrokerError deleteQueue(String name) {
+        if (host.table().queue(name) instanceof QueueProxy queue && queue.spec().role() == QueueRole.HISTORY) {
+            return refuseName(name);
+        }
         return permissions().allows(Permission.CONFIGURE, name) || ownsTemporaryQueue(name) || ownsSubscription(name)
                 ? null
                 : refuseName(name);
@@ -259,9 +263,28 @@ final class Authorizer {
         return queue == null ? granted : switch (queue.ownership().kind()) {
             case ORDINARY -> granted;
             case TEMPORARY -> granted || queue.ownership().connection() == session;
-            case INTERNAL -> granted && session.isAdmin(); // it holds the messages of other addresses
+            case INTERNAL -> granted && session.isAdmin() && queue.isRoutable(); // it has others' messages
             case SUBSCRIPTION -> granted && isOpenByName(name) || mayReadSubscription(queue);
         };
+    }
+
+    /** Ownership grants nothing here, because an earlier queue of this name may have been another user's subscription. */
+    @Override
+    public boolean mayTraceQueue(String name) {
+        return permissions().allows(Permission.READ, name) && (permissions().allowsExchange(Permission.READ, name)
+                || (host.table().queue(name) != null && ownershipOf(name).user() == null));
+    }
+
+    @Override
+    public boolean mayTraceUnrouted(String exchange, String key) {
+        return exchange.equals(DEFAULT_EXCHANGE)
+                ? permissions().allows(Permission.READ, key)
+                : mayReadFrom(exchange, key);
+    }
+
+    @Override
+    public @Nullable BrokerError checkReplay(String queue) {
+        return mayTraceQueue(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
     }
 
     /** A subscriber always needs the topic, and a permission for queues alone opens no user's subscription. */

@@ -28,6 +28,8 @@ import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.queue.context.RetainedTopics;
+import io.sluicemq.broker.trace.HistoryRecorder;
+import io.sluicemq.broker.trace.RecordReference;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -43,6 +45,8 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class PublishHandler {
 
+    static final String CLOSED_WHILE_BLOCKED = "connection closed while the publish was blocked";
+
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
@@ -51,6 +55,7 @@ final class PublishHandler {
     private final SessionAlarmState alarm;
     private final AdmissionController admission;
     private final InputBudget.Account input;
+    final HistoryRecorder history;
     final DuplicateDetector duplicates;
 
     final PublishSpool spool;
@@ -63,6 +68,7 @@ final class PublishHandler {
         this.context = context;
         this.session = session;
         this.host = session.host();
+        this.history = host.history(context);
         this.alarm = session.alarm();
         this.admission = session.admission();
         this.input = session.input();
@@ -76,13 +82,13 @@ final class PublishHandler {
         } else if (refusalOf(publish, producer) instanceof BrokerError error) {
             context.counters.increment(Counter.REFUSED_BY_POLICY);
             publish.beginStep();
-            publish.failStep(context.loop, error);
+            refuse(publish, error);
         } else if (producer.blockedReason() instanceof BlockedReason reason
                 && producer.dropsIfBlocked(publish.message())
                 && (blockingAlarm(publish) != null || spool.mustTake(publish) || mustFollow(publish))) {
             context.counters.increment(Counter.DROPPED_WHILE_BLOCKED);
             publish.beginStep();
-            publish.failStep(context.loop, new BrokerError.AddressFull(
+            refuse(publish, new BrokerError.AddressFull(
                     publish.message().address(), host.name(), reason.limit()));
         } else if (spool.mustTake(publish) || (deferralQueue(publish) != null && spool.shouldTake(publish))) {
             spendAsBlocked(publish);
@@ -94,6 +100,11 @@ final class PublishHandler {
                 submit(publish, blockedSinceNanos(publish));
             }
         }
+    }
+
+    private void refuse(RoutedPublish publish, BrokerError error) {
+        history.onRefused(publish.message().historyId(), error);
+        publish.failStep(context.loop, error);
     }
 
     /** Admits a publish that precedes the spooled ones, or that of a link, which cancels its blocked ones. */
@@ -235,7 +246,7 @@ final class PublishHandler {
         if (completion != null) {
             // Use a separate task to avoid calling the protocol re-entrantly.
             context.loop.execute(() -> completion.fail(
-                    context.loop, new BrokerError.Unavailable("connection closed while the publish was blocked")));
+                    context.loop, new BrokerError.Unavailable(CLOSED_WHILE_BLOCKED)));
         }
     }
 
@@ -265,11 +276,14 @@ final class PublishHandler {
         } else if (duplicates.claim(message, route, reserved, completion) instanceof FirstPublish claim) {
             store(publish.withCompletion(claim), reserved);
             claim.seal();
+        } else {
+            history.onDiscarded(message.historyId(), "", "it is a duplicate");
         }
     }
 
     /** Journals a message if it is durable, then enqueues it. */
     private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
+        history.onDropped(publish.message().historyId(), publish.routed(), publish.route().targets());
         publish.route().share(publish.message(), 0, context.memory);
         if (ordered != null) {
             ordered.add(new OrderedPublish(publish, reserved));
@@ -293,25 +307,26 @@ final class PublishHandler {
     }
 
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
+        QueueProxy stream = history.streamFor(publish.message(), publish.route().size());
         if (publish.route().mustWaitForJournal(context.journalBackpressure, session, publish.message().durable())) {
             awaitJournal(publish, reserved);
         } else if (!publish.isJournaled()) {
-            enqueue(publish, reserved, BrokerJournal.NONE, 0);
+            enqueue(publish, stream, reserved, BrokerJournal.NONE, 0);
         } else {
-            long position = append(publish);
+            long position = append(publish, stream);
             if (position == BrokerJournal.NONE) {
                 awaitJournal(publish, reserved);
             } else {
-                enqueue(publish, reserved, position, context.journal().lastShare());
+                enqueue(publish, stream, reserved, position, context.journal().lastShare());
             }
         }
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
-    private long append(RoutedPublish publish) {
+    private long append(RoutedPublish publish, @Nullable QueueProxy stream) {
         Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
-        long[] queueIds = publish.route().journaledIds(publish.message().durable());
+        long[] queueIds = RecordReference.queueIds(publish.route().journaledIds(publish.message().durable()), stream);
         long position = context.journal().append(publish.message(), queueIds, sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
@@ -325,7 +340,8 @@ final class PublishHandler {
         chargeInput(publish.message());
         context.journalBackpressure.awaitCapacity(() -> {
             RoutedPublish current = publish.withLateSubscribers(host);
-            long position = publish.isJournaled() ? append(current) : BrokerJournal.NONE;
+            QueueProxy stream = history.streamFor(publish.message(), current.route().size());
+            long position = publish.isJournaled() ? append(current, stream) : BrokerJournal.NONE;
             if (publish.isJournaled() && position == BrokerJournal.NONE) {
                 context.journalBackpressure.stillFull();
                 return;
@@ -333,7 +349,7 @@ final class PublishHandler {
             int share = publish.isJournaled() ? context.journal().lastShare() : 0;
             releaseInput(publish.message());
             current.route().share(publish.message(), publish.route().size(), context.memory);
-            enqueue(current, reserved, position, share);
+            enqueue(current, stream, reserved, position, share);
             publish.endStep(context.loop);
         }, publish.route().queues(), session, publish.isJournaled());
     }
@@ -348,7 +364,9 @@ final class PublishHandler {
         input.adjust(-message.memoryBytes());
     }
 
-    private void enqueue(RoutedPublish publish, boolean @Nullable [] reserved, long position, int share) {
+    /** @param stream the stream of the message's history, or null */
+    private void enqueue(RoutedPublish publish, @Nullable QueueProxy stream, boolean @Nullable [] reserved,
+            long position, int share) {
         Message message = publish.message();
         RoutingResult route = publish.route();
         Completion completion = publish.completion();
@@ -359,6 +377,7 @@ final class PublishHandler {
             // Set the timestamp only now, so that time spent blocked does not count against consumers.
             message.published(context.loop.currentTimeMillis());
         }
+        history.store(stream, message, position, share);
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
             publish.beginStep();
@@ -492,7 +511,7 @@ final class PublishHandler {
             if (!blocked) {
                 publish.beginStep();
             }
-            publish.failStep(context.loop, error);
+            refuse(publish, error);
         }
 
         @Override
@@ -510,6 +529,7 @@ final class PublishHandler {
         @Override
         protected void onCancelled() {
             message().releaseBody();
+            history.onDiscarded(message().historyId(), "", CLOSED_WHILE_BLOCKED);
             PublishHandler.this.onDropped(publish.completion());
         }
     }

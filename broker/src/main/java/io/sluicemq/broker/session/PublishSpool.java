@@ -6,6 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -329,6 +330,7 @@ final class PublishSpool {
         final int sizeBytes;
         final int bodyBytes;
         final int overheadBytes;
+        final @Nullable HistoryId historyId;
         final boolean durable;
         /** Null once the publish is in a batch or has ended. */
         @Nullable
@@ -350,6 +352,7 @@ final class PublishSpool {
             this.sizeBytes = message.sizeBytes();
             this.bodyBytes = message.bodyBytes();
             this.overheadBytes = overheadBytes;
+            this.historyId = message.historyId();
             this.durable = message.durable();
         }
     }
@@ -465,6 +468,7 @@ final class PublishSpool {
         }
 
         void reject(Entry entry, BrokerError error) {
+            publisher.history.onRefused(entry.historyId, error);
             end(entry);
             if (entry.completion == null) {
                 producer.onRejected(error);
@@ -475,6 +479,7 @@ final class PublishSpool {
 
         void cancel(Entry entry) {
             end(entry);
+            publisher.history.onDiscarded(entry.historyId, "", PublishHandler.CLOSED_WHILE_BLOCKED);
             publisher.onDropped(entry.completion);
         }
 

@@ -23,6 +23,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.options.StreamSubscription;
+import io.sluicemq.broker.trace.HistoryAccess;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
 import java.util.List;
@@ -233,6 +234,10 @@ public final class SessionConsumers implements ConsumerOperations {
         return host.table().queue(name) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.SUBSCRIPTION)
                 ? queue
                 : session.topology().accessibleQueue(name, callback);
+    }
+
+    public HistoryAccess historyAccess() {
+        return authorizer;
     }
 
     /** Creates the consumer that owns the messages which an admin operation takes. It is never subscribed. */

@@ -41,6 +41,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.matching.SlicedEvaluation;
 import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.trace.HistoryRecorder;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -80,6 +81,8 @@ public final class SessionProducers
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
     private @Nullable PredecessorBarrier barrier;
+    private final HistoryRecorder history;
+    private @Nullable String sender;
     private boolean countsUnrouted = true;
     private boolean hadUnrouted;
 
@@ -90,6 +93,7 @@ public final class SessionProducers
         this.host = session.host();
         this.context = registry.context;
         this.registry = registry;
+        this.history = host.history(context);
         this.budget = budget;
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router, budget);
@@ -279,6 +283,7 @@ public final class SessionProducers
             if (result == PublishResult.REQUEST) {
                 submitRequest(message, completion, producer);
             }
+            recordSend(message, result);
             return result;
         }
         publisher.publish(onRouted(message, route, completion, producer));
@@ -314,7 +319,36 @@ public final class SessionProducers
         if (message.scope() == AddressScope.RETAINED) {
             message.retainedBy(session.principal().id());
         }
+        recordSend(message, route);
         return new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer);
+    }
+
+    @Override
+    public void recordSend(Message message, PublishResult result) {
+        // A user without the permission must not be able to displace the events of an address.
+        if (!history.isOn() || result == PublishRefusal.NO_ACCESS) {
+            return;
+        }
+        sender = sender == null ? session.description() : sender;
+        if (result instanceof PublishRefusal refusal) {
+            history.onSent(message, RoutingResult.EMPTY.targets(), sender, () -> "refused: "
+                    + Objects.requireNonNullElse(refusal.limitReason(), "the exchange does not exist or is internal"));
+        } else if (result instanceof RoutingResult route && isAdmin() && message.historyId() != null) {
+            history.onReplayed(message, route.targets(), sender);
+        } else if (result instanceof RoutingResult route) {
+            history.onSent(message, route.targets(), sender, () -> whyUnrouted(message));
+        }
+    }
+
+    private String whyUnrouted(Message message) {
+        if (lookUp(message, false).size() > 0) {
+            return "the selectors or filters of all queues exclude it";
+        }
+        return switch (message.exchange()) {
+            case "" -> "the queue does not exist";
+            case AddressOperations.TOPIC_EXCHANGE -> "the topic has no subscriber";
+            default -> "no binding matches";
+        };
     }
 
     private void submitRequest(Message message, @Nullable Completion completion, @Nullable Producer producer) {
@@ -630,6 +664,7 @@ public final class SessionProducers
         context.counters.increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
+        recordSend(message, route);
         RoutedPublish publish = new RoutedPublish(message, route, multicast, completion, producer);
         if (onCredit) {
             publisher.publishInMemory(publish);

@@ -140,6 +140,21 @@ public final class AddressConfigKeys {
                     + " If unset, it is kept.")
             .example("1h");
 
+    public static final Option<Duration> HISTORY_MAX_AGE = Option.of(
+            "history-max-age",
+            OptionType.OPTIONAL_TIMEOUT,
+            "Time for which a history keeps messages and their events, for `sluicemq trace` and `sluicemq replay`."
+                    + " If unset, there is no history, or one of a day if `history-max-size` is set.")
+            .example("6h");
+
+    public static final Option<Long> HISTORY_MAX_SIZE = Option.of(
+            "history-max-size",
+            OptionType.SIZE,
+            "Maximum size of the history that the addresses of this pattern share in each virtual host. If unset,"
+                    + " 1GiB.")
+            .atLeast(1L << 20)
+            .example("10GiB");
+
     public static final Option<Integer> MAX_DELIVERY_ATTEMPTS = Option.of(
             "max-delivery-attempts",
             OptionType.INT.orNone(DeadLetterSettings.UNLIMITED),
@@ -339,6 +354,8 @@ public final class AddressConfigKeys {
                     CONSUMER_TIMEOUT,
                     DEFAULT_ROUTING_TYPE,
                     AUTO_DELETE_DELAY,
+                    HISTORY_MAX_AGE,
+                    HISTORY_MAX_SIZE,
                     MAX_DELIVERY_ATTEMPTS,
                     REDELIVERY_DELAY,
                     REDELIVERY_DELAY_MULTIPLIER,

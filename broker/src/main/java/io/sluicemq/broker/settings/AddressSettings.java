@@ -68,6 +68,7 @@ public final class AddressSettings {
 
     private final boolean limitsTopicExchange;
     private final boolean setsSizes;
+    private final List<HistorySettings> histories;
     private final Set<String> deadLetterQueues;
     private final List<TargetTemplate> templates;
 
@@ -104,6 +105,9 @@ public final class AddressSettings {
                 .collect(Collectors.toUnmodifiableSet());
         this.templates = targets.stream().flatMap(target -> Stream.ofNullable(TargetTemplate.of(target))).toList();
         this.byPrefix = index(rules);
+        this.histories = rules.stream().filter(HistorySettings::isSetBy)
+                .map(rule -> HistorySettings.of(AddressRule.merge(List.of(rule, ruleOf(rule.match())))))
+                .filter(history -> history.maxAgeMillis() > 0).toList();
         this.setsSizes = rules.stream().anyMatch(AddressSettings::setsSize);
         List<Entry> exchange = matching(TOPIC_EXCHANGE, RoutingType.MULTICAST);
         this.limitsTopicExchange = merge(exchange).limits().hasLimit() && !sizeEntry(exchange).startsWithWildcard();
@@ -183,6 +187,26 @@ public final class AddressSettings {
     public AddressRule specificRuleOfExchange(String exchange) {
         return merge(
                 matching(exchange, RoutingType.MULTICAST).stream().filter(each -> !each.startsWithWildcard()).toList());
+    }
+
+    public List<HistorySettings> histories() {
+        return histories;
+    }
+
+    /** Returns null if no history applies to the queue. */
+    public @Nullable HistorySettings historyOf(QueueSpec queue) {
+        return histories.isEmpty() ? null : historyOf(matching(queue));
+    }
+
+    /** Returns null if no history applies to the address that a producer names. */
+    public @Nullable HistorySettings historyOf(String address, RoutingType type) {
+        return historyOf(matching(address, type));
+    }
+
+    private @Nullable HistorySettings historyOf(List<Entry> matching) {
+        return matching.stream().map(Entry::rule).filter(HistorySettings::isSetBy).findFirst()
+                .flatMap(rule -> histories.stream().filter(each -> each.pattern().equals(rule.match())).findAny())
+                .orElse(null);
     }
 
     public boolean mayLimitPublishRates() {

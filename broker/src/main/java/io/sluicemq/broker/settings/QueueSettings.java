@@ -104,6 +104,10 @@ public final class QueueSettings {
         if (consumerTimeoutMillis() == 0) {
             rule.find(CONSUMER_TIMEOUT).ifPresent(timeout -> inherit(TIMEOUT, timeout.toMillis(), CONSUMER_TIMEOUT));
         }
+        if (queue.role() == QueueRole.HISTORY) {
+            settings.histories().forEach(history -> history.retentionOf(queue.name()).forEach(
+                    (name, value) -> set(name, value, new Source(Origin.ADDRESS_SETTINGS, history.pattern()))));
+        }
         this.options = declared.withArguments(queue, arguments, deadLetters.redelivery(), defaultQueue);
         // The broker would create the target of a dead letter or a divert again at once.
         boolean deletable = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))

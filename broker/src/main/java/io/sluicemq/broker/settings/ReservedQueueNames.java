@@ -20,6 +20,8 @@ public final class ReservedQueueNames {
             return QueueRole.LINK;
         } else if (name.startsWith(SessionQueues.PREFIX)) {
             return QueueRole.SESSION;
+        } else if (name.startsWith(HistorySettings.PREFIX)) {
+            return QueueRole.HISTORY;
         }
         return name.equals(ServiceNames.RETAINED_QUEUE) ? QueueRole.RETAINED : QueueRole.CLIENT;
     }

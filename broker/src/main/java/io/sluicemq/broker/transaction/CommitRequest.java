@@ -266,7 +266,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         for (PendingPublish publish : requireNonNull(batches.remove(queue))) {
             here.counters.increment(Counter.DROPPED_BY_POLICY);
             full.recordDropped();
-            publish.removeTargets(queue::equals, here);
+            drop(publish, queue::equals);
         }
         all.removeIf(publish -> publish.route.size() == 0);
         recountExchanges();
@@ -278,7 +278,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             if (publish.queuesIn(exchange) > 0) {
                 here.counters.increment(Counter.DROPPED_BY_POLICY);
                 exchange.recordDropped();
-                publish.removeTargets(target -> publish.countsAgainst(exchange, target), here);
+                drop(publish, target -> publish.countsAgainst(exchange, target));
             }
         }
         all.removeIf(publish -> publish.route.size() == 0);
@@ -286,6 +286,19 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         batches.values().removeIf(List::isEmpty);
         recountExchanges();
         return batches.keySet().toArray(QueueProxy[]::new);
+    }
+
+    private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
+        QueueProxy[] routed = publish.route.targets();
+        publish.removeTargets(full, here);
+        transaction.session.host().history(here).onDropped(publish.historyId(), routed, publish.route.targets());
+    }
+
+    /** Returns the records for each history's stream. Call once all bodies are journaled. */
+    Map<QueueProxy, List<CommittedMessage>> historyBatches() {
+        Map<QueueProxy, List<CommittedMessage>> streams = new LinkedHashMap<>(0);
+        all.forEach(publish -> publish.addToHistory(streams));
+        return streams;
     }
 
     private void recountExchanges() {

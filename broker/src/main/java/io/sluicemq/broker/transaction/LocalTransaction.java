@@ -47,6 +47,9 @@ public final class LocalTransaction implements Transaction {
         /** Authorizes and routes a message; returns a {@link RoutingResult}, a pending result or a refusal. */
         PublishResult route(Message message);
 
+        /** Gives a routed message its ID and its first event, if a history applies to it. */
+        void recordSend(Message message, PublishResult result);
+
         SessionTransactions transactions();
 
         InputBudget.Account input();
@@ -140,6 +143,7 @@ public final class LocalTransaction implements Transaction {
     }
 
     private void add(TransactionBuffer buffer, Message message, PublishResult found) {
+        session.recordSend(message, found);
         if (found instanceof RoutingResult route && route.size() > 0) {
             buffer.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
         } else if (found == PublishResult.REQUEST) {
@@ -174,6 +178,7 @@ public final class LocalTransaction implements Transaction {
         if (route.persistsAll()) {
             message.makeDurable();
         }
+        session.recordSend(message, route);
         var _ = session.blockCommit(route, message.durable()); // notifies the session of an alarm, as routing does
         MulticastAccounts reached = MulticastAccounts.of(session.host(), message);
         uncommitted.add(new PendingPublish(

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -22,7 +23,12 @@ import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.trace.HistoryRecorder;
+import io.sluicemq.broker.trace.RecordReference;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +51,11 @@ final class PendingPublish implements CommittedMessage {
     /** The application's duplicate ID, or null. A client library never resends a committed transaction. */
     final @Nullable DuplicateId duplicateId;
 
+    private final @Nullable HistoryId historyId;
+
+    /** The stream of a history that shares the body record, or null. It needs no admission, so it is not in the route. */
+    private @Nullable QueueProxy stream;
+
     private @Nullable Message message;
     private @Nullable MessageCapacityCharge charge;
     private long bodyPosition = BrokerJournal.NONE;
@@ -59,6 +70,7 @@ final class PendingPublish implements CommittedMessage {
         this.metadata = Metadata.of(message);
         this.durable = message.durable();
         this.route = route;
+        this.historyId = message.historyId();
         this.exchangeName = message.exchange();
         this.routingKey = message.routingKey();
         this.exchange = exchange;
@@ -71,6 +83,29 @@ final class PendingPublish implements CommittedMessage {
     @Override
     public @Nullable Message message() {
         return message;
+    }
+
+    @Override
+    public @Nullable HistoryId historyId() {
+        return historyId;
+    }
+
+    /** A transient message is stored before it can be paged out. Without a commit, no replay selects it. */
+    void storeIn(HistoryRecorder history) {
+        QueueProxy target = history.streamFor(residentMessage(), route.size());
+        if (isJournaled()) {
+            stream = target;
+        } else {
+            history.store(target, residentMessage(), BrokerJournal.NONE, 0);
+        }
+    }
+
+    /** Adds the body record to the batch of its history's stream, which takes over its share. */
+    void addToHistory(Map<QueueProxy, List<CommittedMessage>> batches) {
+        if (stream != null) {
+            batches.computeIfAbsent(stream, _ -> new ArrayList<>())
+                    .add(new RecordReference(metadata.headerBytes(), metadata.bodyBytes(), bodyPosition, bodyShare));
+        }
     }
 
     /** Returns the message or, if it is paged out, a probe with its address. */
@@ -158,7 +193,8 @@ final class PendingPublish implements CommittedMessage {
     /** Writes the body record if it is needed and missing; returns false if the journal is full. */
     boolean appendBody(BrokerJournal journal) {
         if (isJournaled() && bodyPosition == BrokerJournal.NONE) {
-            bodyPosition = journal.appendBody(residentMessage(), route.journaledIds());
+            bodyPosition =
+                    journal.appendBody(residentMessage(), RecordReference.queueIds(route.journaledIds(), stream));
             if (bodyPosition == BrokerJournal.NONE) {
                 return false;
             }
@@ -190,7 +226,8 @@ final class PendingPublish implements CommittedMessage {
     CommitRecord.Publish toCommitEntry(long nowMillis) {
         return new CommitRecord.Publish(
                 bodyPosition, bodyRecordBytes, metadata.priority(), metadata.bodyBytes(), nowMillis,
-                metadata.ttlMillis(), metadata.notBeforeMillis(), route.journaledIds(), duplicateId);
+                metadata.ttlMillis(), metadata.notBeforeMillis(),
+                RecordReference.queueIds(route.journaledIds(), stream), duplicateId);
     }
 
     /** Call before the queues receive the message. */
@@ -228,6 +265,7 @@ final class PendingPublish implements CommittedMessage {
     void removeTargets(Predicate<QueueProxy> removed, LoopContext here) {
         Arrays.stream(route.targets()).filter(removed).forEach(target -> releaseShare(target, here));
         route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
+        releaseUnusedHistory(here);
     }
 
     /** Removes all targets and releases the records. */
@@ -236,6 +274,14 @@ final class PendingPublish implements CommittedMessage {
             releaseShare(target, here);
         }
         route = RoutingResult.EMPTY;
+        releaseUnusedHistory(here);
+    }
+
+    private void releaseUnusedHistory(LoopContext here) {
+        if (stream != null && !isJournaled()) {
+            releaseShare(stream, here);
+            stream = null;
+        }
     }
 
     private void releaseShare(QueueProxy target, LoopContext here) {

@@ -36,6 +36,9 @@ final class TransactionBuffer {
     private static final int TARGET_BYTES = 16;
     /** Additional heap size of a duplicate ID and its claim. */
     private static final int DUPLICATE_ID_BYTES = 160;
+    /** Additional heap size of a history ID and the history's reference to the record. */
+    private static final int HISTORY_BYTES = 120;
+
     /** Memory up to which a transaction is exempt from the shared limit, so that large ones cannot make it fail. */
     private static final long EXEMPT_BYTES = 256L << 10;
     /** Bounds the commit record, which is encoded in one loop iteration, however large the heap is. */
@@ -77,8 +80,10 @@ final class TransactionBuffer {
     void add(PendingPublish publish) {
         if (failure != null) {
             here.counters.increment(Counter.REFUSED_BY_POLICY);
+            session.host().history(here).onRefused(publish.historyId(), failure);
             return;
         }
+        publish.storeIn(session.host().history(here));
         publishes.add(publish);
         addToBatches(publish);
         queueEntries += publish.route.size();
@@ -227,7 +232,7 @@ final class TransactionBuffer {
         while (nextToPage < publishes.size() && canPage()) {
             PendingPublish publish = publishes.get(nextToPage);
             int bytes = publish.memoryBytes();
-            boolean fits = here.journal().fits(publish.residentMessage(), publish.route.size());
+            boolean fits = here.journal().fits(publish.residentMessage(), publish.route.size() + 1);
             if (fits && !publish.pageOut(here.journal())) {
                 return false;
             }
@@ -238,6 +243,7 @@ final class TransactionBuffer {
                 here.counters.increment(Counter.PAGED_OUT);
                 here.counters.add(Counter.PAGED_OUT_BYTES, bytes);
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size()
+                        + (publish.historyId() == null ? 0 : HISTORY_BYTES)
                         + (publish.duplicateId == null ? 0 : DUPLICATE_ID_BYTES);
                 adjustMemory(remaining - publish.residentBytes(), -MemoryBudget.largePart(bytes));
             }
@@ -357,6 +363,7 @@ final class TransactionBuffer {
             while (count < max && remaining.hasNext()) {
                 PendingPublish publish = remaining.next();
                 count += publish.route.size();
+                session.host().history(here).onDiscarded(publish.historyId(), "", "the transaction was rolled back");
                 publish.discard(here);
             }
             return count;

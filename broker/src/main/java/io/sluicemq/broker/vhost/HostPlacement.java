@@ -133,6 +133,7 @@ public final class HostPlacement {
             if (wasFrozen && !isFrozen()) {
                 checkIdle();
                 host.clientSessions().onUnfrozen();
+                host.histories.apply();
                 resumeQueues();
             }
         });

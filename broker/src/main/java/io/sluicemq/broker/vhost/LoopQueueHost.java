@@ -20,6 +20,7 @@ import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
+import io.sluicemq.broker.trace.HistoryRecorder;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 /** One virtual host on one loop: connects its queues there to the journal, dead-lettering and the topology. */
 @LoopOwned
 public final class LoopQueueHost implements QueueHost {
+
+    final HistoryRecorder history;
 
     private final VirtualHost host;
     private final LoopContext context;
@@ -40,13 +43,14 @@ public final class LoopQueueHost implements QueueHost {
     LoopQueueHost(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
+        this.history = new HistoryRecorder(context, host.histories::catalog, host.config().names());
         this.services = new QueueServices(
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching,
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
                 context.metrics.events, host.topicConsumers,
-                () -> host.placement().isFrozen() && !host.isDeleted());
+                () -> host.placement().isFrozen() && !host.isDeleted(), history);
         this.deadLetters =
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
     }
@@ -58,6 +62,7 @@ public final class LoopQueueHost implements QueueHost {
 
     /** Unregisters a deleted host once none of its work waits for the journal. */
     void close() {
+        history.flush();
         if (awaitingJournal.isEmpty() && !deadLetters.awaitsJournal()) {
             context.journalBackpressure.removeCapacityListener(capacityListener);
         } else {
@@ -67,6 +72,7 @@ public final class LoopQueueHost implements QueueHost {
 
     private void onJournalCapacity() {
         deadLetters.onJournalCapacity();
+        history.flush();
         awaitingJournal.forEach(context.loop::execute);
         awaitingJournal.clear();
         if (context == host.home()) {
@@ -106,7 +112,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public void onRemoved(Queue queue) {
-        context.counters.decrement(Counter.QUEUES);
+        context.counters.add(Counter.QUEUES, queue.role() == QueueRole.HISTORY ? 0 : -1);
         context.queues.remove(queue);
         context.disk.remove(queue);
         context.memory.holders().onRemoved(queue);

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -103,7 +104,9 @@ public final class TopologyPersistence {
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 restored.add(proxy);
-                host.usage().queues().acquire();
+                if (queue.role() != QueueRole.HISTORY) {
+                    host.usage().queues().acquire();
+                }
                 writer.budget.restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
                         TopologyBudget.bytesOf(queue.spec(), queue.options()));
                 if (each.declaredBy() != null) {
@@ -137,7 +140,7 @@ public final class TopologyPersistence {
         int exchangeCount = exchanges;
         int bindingCount = bindings;
         home.loop.execute(() -> {
-            home.counters.add(Counter.QUEUES, restored.size());
+            home.counters.add(Counter.QUEUES, restored.stream().filter(QueueProxy::isRoutable).count());
             home.counters.add(Counter.EXCHANGES, exchangeCount);
             home.counters.add(Counter.BINDINGS, bindingCount);
             host.slowConsumerSettings().restored(published.get());

@@ -8,6 +8,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -474,7 +475,8 @@ public final class TopologyWriter {
                 .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
             return;
         }
-        if (!host.usage().queues().tryAcquire()) {
+        boolean counted = spec.role() != QueueRole.HISTORY;
+        if (counted && !host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
                     "queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
@@ -496,7 +498,7 @@ public final class TopologyWriter {
                         ? 0
                         : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
         if (!checkCapacity(session, bytes, spec.name(), response)) {
-            releaseQuotas(user.id());
+            releaseQuotas(spec, user.id());
             return;
         }
         LoopContext context = owned ? session.context() : nextContext();
@@ -512,7 +514,7 @@ public final class TopologyWriter {
             record = declared(proxy);
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.journal().tryAppend(record)) {
-                releaseQuotas(user.id());
+                releaseQuotas(spec, user.id());
                 if (home.journal().state().isFinal()) {
                     response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
                     return;
@@ -523,7 +525,7 @@ public final class TopologyWriter {
         }
         budget.charge(new Named(Kind.QUEUE, spec.name()), session.holder(), TopologyBudget.bytesOf(spec, options));
         publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
-        home.counters.increment(Counter.QUEUES);
+        home.counters.add(Counter.QUEUES, counted ? 1 : 0);
         proxy.run(home.loop, proxy::open);
         host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
         host.slowConsumerSettings().added(proxy);
@@ -541,8 +543,8 @@ public final class TopologyWriter {
         respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
     }
 
-    private void releaseQuotas(@Nullable String user) {
-        host.usage().queues().release(1);
+    private void releaseQuotas(QueueSpec queue, @Nullable String user) {
+        host.usage().queues().release(queue.role() == QueueRole.HISTORY ? 0 : 1);
         if (user != null) {
             host.queuesByUser().release(user);
         }
@@ -607,7 +609,7 @@ public final class TopologyWriter {
         if (listed != null && listed.queue() == queue) {
             host.slowConsumerSettings().removed(listed);
             budget.release(new Named(Kind.QUEUE, queue.name()));
-            releaseQuotas(listed.declaredBy());
+            releaseQuotas(listed.spec(), listed.declaredBy());
             if (published.get()
                     .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 publish(applied, null);

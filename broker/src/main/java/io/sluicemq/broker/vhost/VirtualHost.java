@@ -38,6 +38,7 @@ import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
+import io.sluicemq.broker.trace.HistoryRecorder;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
 import java.util.ArrayDeque;
@@ -77,6 +78,7 @@ public final class VirtualHost implements RoutingView {
     final TopologyEvents events = new TopologyEvents(this);
     /** The consumers of all subscriptions of each topic. */
     final PerNameCounter topicConsumers = new PerNameCounter();
+    public final HistoryStreams histories = new HistoryStreams(this);
     private final LoopContext home;
     private final LoopQueueHost[] queueHosts;
     public final TenantDiskAllowance diskAllowance = new TenantDiskAllowance(this::account);
@@ -126,6 +128,7 @@ public final class VirtualHost implements RoutingView {
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         topologyListeners.add(events);
+        topologyListeners.add(histories);
         this.xa = new XaBranchRegistry(name, home, contexts, share(Resource.XA_MEMORY), queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
@@ -191,6 +194,11 @@ public final class VirtualHost implements RoutingView {
     /** The parent of all holders of resources in this virtual host. */
     public Holder holder() {
         return holder;
+    }
+
+    /** Returns the number of queues without the streams of histories. May be called from any thread. */
+    public int queueCount() {
+        return Math.max(0, table().queueCount() - 2 * histories.catalog().all().size());
     }
 
     public ResourceQuotas usage() {
@@ -271,7 +279,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Creates the account unless queues exist without it, and returns whether it exists. Call on the home loop. */
     public boolean ensureAccount() {
-        if (account() == null && table.get().queues().isEmpty()) {
+        if (account() == null && table.get().queues().stream().noneMatch(QueueProxy::isRoutable)) {
             account.publish(
                     newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
                             AddressLimits.UNLIMITED));
@@ -286,7 +294,9 @@ public final class VirtualHost implements RoutingView {
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT) ? account() : deferredAccount;
+        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT)
+                ? account()
+                : queue.role() == QueueRole.DEFERRAL ? deferredAccount : null;
         return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
                 settings.get().limitsOf(queue));
     }
@@ -482,6 +492,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Starts the recovered queues once their dead-letter queues exist. Call on the start-up thread. */
     public void start(List<QueueProxy> recovered) {
+        histories.restore(recovered);
         applyRoutingRules();
         if (deadLetterQueues.isAnyMissing()) {
             home.loop.execute(() -> {
@@ -514,6 +525,7 @@ public final class VirtualHost implements RoutingView {
     public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
         AddressSettings before = settings.get();
         settings.publish(next);
+        histories.apply();
         if (!before.routing().equals(next.routing())) {
             rules.publish(next.routing().in(name));
             ruleApplier.apply();
@@ -594,13 +606,21 @@ public final class VirtualHost implements RoutingView {
         return rules.get();
     }
 
-    /** Creates what the routing rules need, before any later change. Call once, from any thread. */
+    /** Creates what the routing rules and histories need, before any later change. Call once, from any thread. */
     public void applyRoutingRules() {
-        home.loop.execute(ruleApplier::apply);
+        home.loop.execute(() -> {
+            ruleApplier.apply();
+            histories.apply();
+        });
     }
 
     RoutingRuleApplier ruleApplier() {
         return ruleApplier;
+    }
+
+    @Override
+    public HistoryRecorder history(LoopContext here) {
+        return queueHosts[here.loop.index()].history;
     }
 
     public LoopQueueHost queueHost(int loopIndex) {

@@ -38,7 +38,7 @@ class PublishPathRulesTest {
                 .onlyFrom(BROKER + "bridge.BridgeSession$Producers", "publishRouted", BROKER + "bridge.StreamReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
-                .containsOnly("MessageOperation.publish", "MessageOperation.retry");
+                .containsOnly("MessageOperation.publish", "MessageOperation.retry", "MessageOperation.replay");
     }
 
     @Test

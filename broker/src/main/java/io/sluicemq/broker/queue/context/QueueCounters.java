@@ -5,6 +5,16 @@ import io.sluicemq.api.message.RemovalReason;
 
 /** Counts queue activity for the broker's metrics. Called on the queue's loop. */
 public interface QueueCounters {
+    QueueCounters NONE = new QueueCounters() {
+        @Override
+        public void add(Counter counter, long delta) {}
+
+        @Override
+        public void addRemoved(RemovalReason reason, long messages) {}
+
+        @Override
+        public void addDropped(RemovalReason reason) {}
+    };
 
     void add(Counter counter, long delta);
 

@@ -12,6 +12,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.ShardPath;
@@ -297,6 +298,7 @@ public final class Dispatcher {
     /** Assigns an entry that is not among the ready messages to a consumer. */
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
+        queue.tracer.onDelivery(entry, HistoryEventKind.DELIVERED, "");
         ShardPath.inheritDeliveries(entry);
         if (throttle != null) {
             throttle.onDelivered(consumer);
@@ -445,6 +447,7 @@ public final class Dispatcher {
     void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
         QueueEntry copy = entry.copy();
         copy.assignTo(consumer);
+        queue.tracer.onDelivery(copy, HistoryEventKind.READ, "");
         consumer.onDelivered(copy.windowBytes());
         consumerMemory.onDelivered(consumer, copy.message);
         consumerMemory.updateInFlight(consumer);
@@ -458,6 +461,7 @@ public final class Dispatcher {
     /** Delivers a message that stays in the stream. */
     void deliverFromStream(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
+        queue.tracer.onDelivery(entry, HistoryEventKind.READ, "");
         if (!consumer.isPresettled()) {
             entry.markUnsettledCopy();
         }

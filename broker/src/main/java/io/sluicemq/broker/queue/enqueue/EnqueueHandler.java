@@ -104,7 +104,7 @@ public final class EnqueueHandler {
             long location = each.location(queue.durable);
             int share = each.share(queue.durable);
             if (each.message() == null) {
-                enqueuePaged(each.metadata(), Charges.ofQueue(each.charge(), queue.account()), location, share,
+                enqueuePaged(each, Charges.ofQueue(each.charge(), queue.account()), location, share,
                         reserved);
                 anyPaged = true;
             } else {
@@ -130,10 +130,12 @@ public final class EnqueueHandler {
 
     /** Adds a message that is only in the journal, without reading it. */
     private void enqueuePaged(
-            CommittedMessage.Metadata message, @Nullable MessageCapacityCharge charge, long location, int share,
+            CommittedMessage committed, @Nullable MessageCapacityCharge charge, long location, int share,
             boolean reserved) {
+        CommittedMessage.Metadata message = committed.metadata();
         boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
         if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisherId())) {
+            queue.tracer.onDiscarded(committed.historyId(), discardReason(fits, message.publisherId()));
             if (fits || reserved) {
                 queue.dequeue.releaseAccounts(message.sizeBytes(), charge);
             } else if (charge != null) {
@@ -147,6 +149,11 @@ public final class EnqueueHandler {
             return;
         }
         queue.rates.countIn();
+        if (committed.isRecovered()) {
+            queue.tracer.onEnqueuedUnread(location, message.sizeBytes());
+        } else {
+            queue.tracer.onEnqueued(committed.historyId(), location);
+        }
         ScheduledMessage entry = new ScheduledMessage(
                 queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
@@ -163,16 +170,27 @@ public final class EnqueueHandler {
     /** Counts a message in the account; returns false if it is dropped instead. */
     private boolean admit(Message message, long position, int share, boolean reserved) {
         if (!overflow.tryCount(message.sizeBytes(), reserved)) {
+            queue.tracer.onDiscarded(message.historyId(), discardReason(false, message.publisherId()));
             queue.dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
         if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
                 || (ofSession && !awaitsFirstConsumer && queue.consumers.isEmpty()
                         && !(message.durable() && offlineTopics.test(message.arrivalAddress(queue.id()))))) {
+            queue.tracer.onDiscarded(message.historyId(), discardReason(true, message.publisherId()));
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }
         return true;
+    }
+
+    private String discardReason(boolean fits, long publisherId) {
+        if (queue.isRemoved()) {
+            return "the queue was deleted";
+        } else if (!fits) {
+            return "the address is full";
+        }
+        return isExcludedByNoLocal(publisherId) ? "no-local excludes it" : "the session is offline";
     }
 
     private boolean isExcludedByNoLocal(long publisherId) {
@@ -204,6 +222,7 @@ public final class EnqueueHandler {
     }
 
     private void addOrSchedule(Message message, long position, int share) {
+        queue.tracer.onEnqueued(message.historyId(), position);
         queue.rates.countIn();
         long expiresAt = expiry.expiresAt(message);
         if (isEarly(message.notBeforeMillis())) {

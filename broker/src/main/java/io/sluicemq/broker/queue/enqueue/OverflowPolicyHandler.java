@@ -8,6 +8,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
@@ -310,7 +311,9 @@ public final class OverflowPolicyHandler {
         if (!queue.options().stream()) {
             return messages > 0 && limit.isExceededBy(messages, queue.pending.bodyBytes());
         }
-        long bytes = queue.ready.sizeBytes() - (long) Message.OVERHEAD_BYTES * messages;
+        // The size of a history also covers the overhead of its records.
+        long bytes = queue.ready.sizeBytes()
+                - (queue.role() == QueueRole.HISTORY ? 0 : (long) Message.OVERHEAD_BYTES * messages);
         if (messages > 0 && bytes > shrinkToBytes) {
             return true;
         }

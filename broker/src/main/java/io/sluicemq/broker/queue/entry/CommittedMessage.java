@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.entry;
 
+import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,16 @@ public interface CommittedMessage {
     Message message();
 
     Metadata metadata();
+
+    /** Returns the {@link Message#historyId} of a message that is paged out. */
+    default @Nullable HistoryId historyId() {
+        return null;
+    }
+
+    /** Returns whether it was recovered, so that only its record has its history ID. */
+    default boolean isRecovered() {
+        return false;
+    }
 
     /** Returns the charge to accounts other than those of its queues, or null. */
     @Nullable

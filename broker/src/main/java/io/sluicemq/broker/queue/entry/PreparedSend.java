@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.journal.XaRecord;
@@ -12,6 +13,8 @@ public final class PreparedSend implements CommittedMessage {
     private final @Nullable Message message;
     private final Metadata metadata;
     private final int share;
+    private final @Nullable HistoryId historyId;
+    private final boolean recovered;
     /** A paged index location; changed by compaction. */
     public long location;
 
@@ -23,6 +26,8 @@ public final class PreparedSend implements CommittedMessage {
         this.share = source.share(journaledQueue);
         this.location = source.location(journaledQueue);
         this.charge = source.charge();
+        this.historyId = source.historyId();
+        this.recovered = false;
     }
 
     public PreparedSend(XaRecord.Send send) {
@@ -32,6 +37,8 @@ public final class PreparedSend implements CommittedMessage {
                 ConnectionIdentity.NO_CONNECTION);
         this.share = send.share();
         this.location = send.position();
+        this.historyId = null;
+        this.recovered = true;
     }
 
     public XaRecord.Send toRecord() {
@@ -66,5 +73,15 @@ public final class PreparedSend implements CommittedMessage {
 
     public int share() {
         return share;
+    }
+
+    @Override
+    public @Nullable HistoryId historyId() {
+        return historyId;
+    }
+
+    @Override
+    public boolean isRecovered() {
+        return recovered;
     }
 }

@@ -7,6 +7,7 @@ import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.matching.SearchKey;
@@ -55,6 +56,7 @@ public final class QueueConsumer {
     /** Null if it can receive every message. */
     private final @Nullable DeliveryConstraint constraint;
 
+    private @Nullable String label;
     private boolean skipReported;
     private int credit;
     private int granted;
@@ -255,6 +257,16 @@ public final class QueueConsumer {
         boolean unfinished = isPresettled() ? unwrittenBytes() > 0 : unsettled > 0;
         sampleProgress(nowNanos);
         return unfinished ? nanosWithoutProgress(nowNanos) : 0;
+    }
+
+    /** Names the consumer and its connection in a message history. */
+    public String label() {
+        if (label == null) {
+            String prefix = linkRule != null ? "" : "consumer ";
+            label = (spec.tag().isEmpty() ? "" : prefix + LogSanitizer.sanitize(spec.tag(), 80) + " on ")
+                    + client.label();
+        }
+        return label;
     }
 
     public ConnectionIdentity client() {

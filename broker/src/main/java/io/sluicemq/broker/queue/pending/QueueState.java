@@ -65,6 +65,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final RateMeter rates;
     public final PendingMessages pending;
     public final DequeueHandler dequeue;
+    public final QueueTracer tracer;
 
     /** Whether a cancelled drain may have left scheduled messages among the ready ones. */
     public boolean mayHaveEarly;
@@ -83,7 +84,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** The message that was matched last. The reference is weak, because the message may have left message memory. */
     private @Nullable WeakReference<MessageProperties> matched;
 
-    @SuppressWarnings("this-escape") // the two parts read only fields that are already set
+    @SuppressWarnings("this-escape") // the parts read only fields that are already set
     protected QueueState(
             QueueDefinition definition, QueueServices services, QueueJournal journal, DeadLetterSink deadLetters) {
         this.id = definition.id();
@@ -96,7 +97,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.loop = services.loop();
         this.clock = new SteadyClock(loop);
         this.memory = services.memory();
-        this.services = services;
+        this.services = role == QueueRole.HISTORY ? services.uncounted() : services;
         this.journal = journal;
         this.deadLetters = deadLetters;
         this.ready = new ReadyMessages(definition.options().maxPriority(), definition.options().priorityOffset());
@@ -111,6 +112,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this);
         this.dequeue = new DequeueHandler(this);
+        this.tracer = new QueueTracer(this);
     }
 
     @Override

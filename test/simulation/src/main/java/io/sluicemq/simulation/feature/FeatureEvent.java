@@ -3,6 +3,7 @@ package io.sluicemq.simulation.feature;
 /** The events that the runs count, to show that they exercise each feature. */
 enum FeatureEvent {
     CRASHES,
+    COMPLETE_TRACES,
     MESSAGES_EXPORTED,
     CHUNKED_BODIES_RECOVERED,
     ADDRESS_CHANGES,

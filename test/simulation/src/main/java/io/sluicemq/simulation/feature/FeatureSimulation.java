@@ -2,7 +2,10 @@ package io.sluicemq.simulation.feature;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
+import io.sluicemq.api.admin.HistoryQuery;
+import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
@@ -12,11 +15,13 @@ import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
@@ -43,11 +48,13 @@ public final class FeatureSimulation {
     private long generation;
     private long limitedGeneration = -1;
     private long step;
+    private boolean keepsHistory;
 
     /** @param events receives the counts of this run */
     FeatureSimulation(long seed, Map<FeatureEvent, Long> events) {
         this.seed = seed;
         this.events = events;
+        this.keepsHistory = seed % 3 == 0;
         random = new SplittableRandom(seed);
         profile = SimulationProfile.of(random);
         policies = new PolicyWorkload(this);
@@ -86,6 +93,7 @@ public final class FeatureSimulation {
             // Publishes to the queues that were drained first may have waited for the memory of the later ones.
             verify();
             workloads.forEach(FeatureWorkload::finish);
+            endHistory();
             checkNothingRetained();
             // Nothing that was acknowledged may return.
             crash();
@@ -99,6 +107,22 @@ public final class FeatureSimulation {
             throw new AssertionError("FAILED: seed " + seed + ", step " + step + ": " + cause + "\n  " + profile
                     + "\n  repeat with: test/run simulate --features --seed " + seed + " --steps " + steps, e);
         }
+    }
+
+    /** The queues are empty, so only an incomplete trace may end in one. Turning the history off releases its records. */
+    private void endHistory() {
+        if (!keepsHistory) {
+            return;
+        }
+        MessageTrace.Result result = await(broker(), broker().engine.operations(null).trace(
+                MessageOperationWorkload.OPERATOR, "/", new HistoryQuery(Set.of(), "", 0, Long.MAX_VALUE, "", 100)));
+        for (MessageTrace trace : result.messages()) {
+            boolean stored = trace.states().containsValue("ready") || trace.states().containsValue("unacknowledged");
+            unless(!stored || !trace.complete(), "the history lacks a removal: %s", trace);
+            count(FeatureEvent.COMPLETE_TRACES, trace.complete() ? 1 : 0);
+        }
+        keepsHistory = false;
+        await(broker(), broker().engine.addressSettings(settings()));
     }
 
     private void checkNothingRetained() {
@@ -117,7 +141,10 @@ public final class FeatureSimulation {
     }
 
     AddressSettings settings() {
-        List<AddressRule> rules = workloads.stream().flatMap(each -> each.rules().stream()).toList();
+        List<AddressRule> rules = new ArrayList<>(workloads.stream().flatMap(each -> each.rules().stream()).toList());
+        if (keepsHistory) {
+            rules.add(AddressRule.of("#").with(AddressConfigKeys.HISTORY_MAX_SIZE, 1L << 20));
+        }
         return new AddressSettings(rules, SlowConsumerTopicRules.NONE, Map.of("/", policies.current()));
     }
 
@@ -213,7 +240,7 @@ public final class FeatureSimulation {
     }
 
     private static <T> T await(SimulatedBroker broker, CompletableFuture<T> step) {
-        unless(broker.driveUntil(step::isDone, 200 * QUIET_NANOS), "a step of the move does not end; %s", broker);
+        unless(broker.driveUntil(step::isDone, 200 * QUIET_NANOS), "an operation does not end; %s", broker);
         return step.join();
     }
 

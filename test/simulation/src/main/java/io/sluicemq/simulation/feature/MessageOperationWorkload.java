@@ -22,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
  */
 final class MessageOperationWorkload extends FeatureWorkload {
 
-    private static final AdminCaller OPERATOR = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "test");
+    static final AdminCaller OPERATOR = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "test");
 
     private record Operation(CompletableFuture<MessageOperationStatus> result, CompletableFuture<Boolean> cancel) {}
 

@@ -1,0 +1,43 @@
+package io.sluicemq.broker.queue.context;
+
+import java.util.Locale;
+
+/** The kinds of event in a message history. The journal stores their ordinals, so add new ones at the end. */
+public enum HistoryEventKind {
+    SENT,
+    DEAD_LETTERED,
+    REPLAYED,
+    ENQUEUED,
+    DELIVERED,
+    /** A browser or the reader of a stream received a copy. */
+    READ,
+    RETURNED,
+    REMOVED,
+    /** The message did not enter one of its queues, or any of them. */
+    DISCARDED,
+    /** The history has the message's events, but not its content. */
+    NOT_STORED,
+    /** All ready and scheduled messages of a queue were removed. */
+    CLEARED,
+    CREATED,
+    /** All earlier events have been written. */
+    STOPPED,
+    RESTARTED,
+    /** Events have been omitted. */
+    GAP;
+
+    /** The reason of an {@link #ENQUEUED} event whose message does not survive a restart. */
+    public static final String TRANSIENT = "transient";
+
+    /** The reason of a {@link #REMOVED} event whose message continues in another partition of its queue. */
+    public static final String TRANSFERRED = "transferred";
+
+    /** Returns whether the event has a route and the IDs that the producer has set. */
+    public boolean isSend() {
+        return this == SENT || this == DEAD_LETTERED || this == REPLAYED;
+    }
+
+    public String label() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+}

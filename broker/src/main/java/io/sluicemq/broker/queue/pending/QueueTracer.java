@@ -1,0 +1,207 @@
+package io.sluicemq.broker.queue.pending;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.message.HistoryId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.HistoryEventKind;
+import io.sluicemq.broker.queue.context.HistorySink;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reports what happens to a queue's messages to their histories. A paged message may be removed without being read. Its
+ * record is then read for its {@link HistoryId}, and the queue's later events wait, so that they stay in order.
+ */
+@LoopOwned
+public final class QueueTracer implements HistorySink.Backlog, QueueJournal.MessageReadCallback {
+    private static final int WAITING_BYTES = 128;
+    private static final int BATCH = 1024;
+    private static final long BATCH_BYTES = 256 << 10;
+    private static final long KNOWN = -1;
+    private static final Map<RemovalReason, String> LABELS =
+            Stream.of(RemovalReason.values()).collect(Collectors.toUnmodifiableMap(each -> each, RemovalReason::label));
+
+    /** @param position the record that has the ID for {@code step}, or {@link #KNOWN} */
+    private record Waiting(long position, int sizeBytes, long timeMillis, int charge,
+            Consumer<@Nullable HistoryId> step) {}
+
+    private final QueueState queue;
+    private final HistorySink sink;
+
+    /** Null unless a read is due or in flight. */
+    private @Nullable ArrayDeque<Waiting> waiting;
+
+    /** Whether any message of the queue may have an ID. */
+    private boolean traced;
+
+    /** For the stream of a history, when its latest discarded entry was appended; 0 if there is none since the start. */
+    private long discardedUntilMillis;
+
+    QueueTracer(QueueState queue) {
+        this.queue = queue;
+        this.sink = queue.services.messageHistory();
+    }
+
+    /** Call when the queue starts. The IDs of recovered messages are unknown. */
+    public void start() {
+        traced |= queue.account().usedMessages() > 0 && queue.role() != QueueRole.HISTORY;
+    }
+
+    public void onEnqueued(@Nullable HistoryId id, long location) {
+        if (id != null) {
+            traced = true;
+            record(id, HistoryEventKind.ENQUEUED, queue.name(), "",
+                    location < 0 || PagedIndex.isTransient(location) ? HistoryEventKind.TRANSIENT : "");
+        }
+    }
+
+    /** Like {@link #onEnqueued}, for a message of an XA branch that was recovered. */
+    public void onEnqueuedUnread(long location, int sizeBytes) {
+        recordUnread(location, sizeBytes, HistoryEventKind.ENQUEUED, "");
+    }
+
+    public void onDiscarded(@Nullable HistoryId id, String reason) {
+        if (id != null) {
+            record(id, HistoryEventKind.DISCARDED, queue.name(), "", reason);
+        }
+    }
+
+    /** Records an event between an entry and its consumer. */
+    public void onDelivery(QueueEntry entry, HistoryEventKind kind, String reason) {
+        if (traced && entry.message.historyId() instanceof HistoryId id) {
+            record(id, kind, queue.name(), entry.consumer == null ? "" : entry.consumer.label(), reason);
+        }
+    }
+
+    public long discardedUntilMillis() {
+        return discardedUntilMillis;
+    }
+
+    void onRemoved(QueueEntry entry, RemovalReason reason) {
+        if (queue.role() == QueueRole.HISTORY) {
+            discardedUntilMillis = Math.max(discardedUntilMillis, queue.clock().toWall(entry.expiresAtMillis));
+        }
+        if (!traced || reason == RemovalReason.PURGED || (reason == RemovalReason.QUEUE_DELETED && entry.isReady())) {
+            return; // see onCleared
+        }
+        boolean transferred =
+                reason == RemovalReason.ACKNOWLEDGED && entry.consumer != null && entry.consumer.client().isShard();
+        String label = transferred ? HistoryEventKind.TRANSFERRED : requireNonNull(LABELS.get(reason));
+        if (entry.message.isUnread()) {
+            recordUnread(entry.position, entry.message.sizeBytes(), HistoryEventKind.REMOVED, label);
+        } else {
+            onDelivery(entry, HistoryEventKind.REMOVED, label);
+        }
+    }
+
+    /** Records a purge or deletion as one event, because it does not read its messages. */
+    public void onCleared(RemovalReason reason, long messages) {
+        if (messages > 0 && queue.role() != QueueRole.HISTORY) {
+            record(null, HistoryEventKind.CLEARED, queue.name(), "", reason.label(), Long.toString(messages));
+        }
+    }
+
+    /** Returns whether the expiry of paged messages should wait for {@link QueueState#onReadCompleted}. */
+    public boolean isBehind() {
+        return waiting != null && waiting.size() > BATCH;
+    }
+
+    private void record(@Nullable HistoryId id, HistoryEventKind kind, String... texts) {
+        long now = queue.loop().currentTimeMillis();
+        if (waiting == null) {
+            sink.record(id, now, kind, texts);
+        } else {
+            add(new Waiting(KNOWN, 0, now, WAITING_BYTES, _ -> sink.record(id, now, kind, texts)));
+        }
+    }
+
+    private void recordUnread(long location, int sizeBytes, HistoryEventKind kind, String reason) {
+        if (traced && sink.isOn()) {
+            long now = queue.loop().currentTimeMillis();
+            add(new Waiting(PagedIndex.position(location), sizeBytes, now, WAITING_BYTES, id -> {
+                if (id != null) {
+                    sink.record(id, now, kind, queue.name(), "", reason);
+                }
+            }));
+        }
+    }
+
+    private void add(Waiting event) {
+        if (!sink.tryCharge(event.charge)) {
+            sink.onLost(event.timeMillis);
+            return;
+        }
+        if (waiting == null) {
+            waiting = new ArrayDeque<>();
+            sink.backlogs().add(this);
+            queue.loop().execute(this::read);
+        }
+        waiting.add(event);
+    }
+
+    @Override
+    public void afterRecorded(Runnable task) {
+        requireNonNull(waiting).add(new Waiting(KNOWN, 0, 0, 0, _ -> queue.loop().execute(task)));
+    }
+
+    private void read() {
+        long[] positions = new long[Math.min(BATCH, requireNonNull(waiting).size())];
+        int count = 0;
+        long bytes = 0;
+        for (Waiting each : waiting) {
+            if (count == positions.length || bytes >= BATCH_BYTES) {
+                break;
+            } else if (each.position != KNOWN) {
+                positions[count++] = each.position;
+                bytes += each.sizeBytes;
+            }
+        }
+        queue.journal.read(positions, count, bytes, this);
+    }
+
+    @Override
+    public void onMessage(Message message) {
+        advance(message.historyId());
+    }
+
+    /** Records the first event, and those behind it that need no read. */
+    private void advance(@Nullable HistoryId id) {
+        ArrayDeque<Waiting> events = requireNonNull(waiting);
+        do {
+            Waiting first = events.remove();
+            sink.release(first.charge);
+            first.step.accept(id);
+        } while (!events.isEmpty() && events.element().position == KNOWN);
+    }
+
+    @Override
+    public void onComplete(int messages, @Nullable IOException failure) {
+        ArrayDeque<Waiting> events = requireNonNull(waiting);
+        // The queue has released the record, so it may have been deleted.
+        if (events.peek() instanceof Waiting first && (failure != null || first.position == KNOWN)) {
+            if (first.position != KNOWN) {
+                sink.onLost(first.timeMillis);
+            }
+            advance(null);
+        }
+        if (events.isEmpty()) {
+            waiting = null;
+            sink.backlogs().remove(this);
+        } else {
+            queue.loop().execute(this::read);
+        }
+        queue.onReadCompleted();
+    }
+}

@@ -1,0 +1,55 @@
+package io.sluicemq.broker.settings;
+
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.Map;
+
+/**
+ * The message history of one address pattern, and the definitions of its two streams.
+ *
+ * @param key a hash of the pattern
+ */
+public record HistorySettings(int key, String pattern, long maxAgeMillis, long maxBytes) {
+    static final String PREFIX = "amq.history.";
+
+    private static final Duration DEFAULT_AGE = Duration.ofDays(1);
+    private static final long DEFAULT_BYTES = 1L << 30;
+    private static final int EVENT_PART_DIVISOR = 3;
+
+    static boolean isSetBy(AddressRule rule) {
+        return rule.has(AddressConfigKeys.HISTORY_MAX_AGE) || rule.has(AddressConfigKeys.HISTORY_MAX_SIZE);
+    }
+
+    /** The age of the result is 0 if the rule turns the history off. */
+    static HistorySettings of(AddressRule rule) {
+        return new HistorySettings((int) DuplicateId.of(rule.match()).low(), rule.match(),
+                rule.find(AddressConfigKeys.HISTORY_MAX_AGE).orElse(DEFAULT_AGE).toMillis(),
+                rule.find(AddressConfigKeys.HISTORY_MAX_SIZE).orElse(DEFAULT_BYTES));
+    }
+
+    public QueueSpec messageStream() {
+        return stream(".messages");
+    }
+
+    public QueueSpec eventStream() {
+        return stream(".events");
+    }
+
+    private QueueSpec stream(String suffix) {
+        return new QueueSpec(PREFIX + HexFormat.of().toHexDigits(key) + suffix, true, false, false,
+                Map.of("x-queue-type", "stream"), QueueRole.HISTORY);
+    }
+
+    /** Returns the retention arguments of one of its streams, and none for any other queue. */
+    Map<String, Object> retentionOf(String queue) {
+        boolean events = queue.equals(eventStream().name());
+        long eventBytes = maxBytes / EVENT_PART_DIVISOR;
+        return events || queue.equals(messageStream().name())
+                ? Map.of("x-max-age", Math.ceilDiv(maxAgeMillis, 1000) + "s",
+                        "x-max-length-bytes", events ? eventBytes : maxBytes - eventBytes)
+                : Map.of();
+    }
+}

@@ -1,0 +1,133 @@
+package io.sluicemq.broker.trace;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.admin.MessageTrace;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.HistoryEventKind;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cursor over the events of one block. It decodes only the texts that its caller asks for.
+ *
+ * <pre>
+ *  block  baseMillis(i64) textCount(u16) text* event*      big-endian; text 0 is empty and is not stored
+ *  text   bytes(u16) UTF-8
+ *  event  kind(u8) fieldCount(u8) hop(i16) millisAfterBase(i32) messageNumber(i64) textIndex(u16)*
+ * </pre>
+ *
+ * <p>The constants number the fields. Empty fields at the end are omitted.
+ */
+@LoopOwned
+public final class EventBlockReader {
+    static final int QUEUE = 0;
+    static final int CLIENT = 1;
+    static final int REASON = 2;
+
+    /** The number of cleared messages, or the start of a gap in epoch milliseconds. */
+    static final int AMOUNT = 3;
+
+    // The further fields of a send.
+    static final int EXCHANGE = 3;
+    static final int ROUTING_KEY = 4;
+    static final int MESSAGE_ID = 5;
+    static final int CORRELATION_ID = 6;
+    static final int TRACE_ID = 7;
+    static final int FIRST_TARGET = 8;
+    static final int MAX_FIELDS = 255;
+
+    static final int TEXTS_AT = 16;
+    private static final int COUNT_AT = 1;
+    private static final int HOP_AT = 2;
+    private static final int TIME_AT = 4;
+    private static final int NUMBER_AT = 8;
+    private static final HistoryEventKind[] KINDS = HistoryEventKind.values();
+
+    private final ByteBuffer block;
+    private final int[] offsets;
+    private final @Nullable String[] texts;
+    private int at;
+    private int next = Long.BYTES + Character.BYTES;
+
+    public EventBlockReader(byte[] bytes) {
+        this.block = ByteBuffer.wrap(bytes);
+        this.offsets = new int[block.getChar(Long.BYTES)];
+        this.texts = new @Nullable String[offsets.length];
+        texts[0] = "";
+        for (int i = 1; i < offsets.length; i++) {
+            offsets[i] = next;
+            next += Character.BYTES + block.getChar(next);
+        }
+    }
+
+    /** Moves to the next event, or returns false. */
+    public boolean next() {
+        if (next == block.limit()) {
+            return false;
+        }
+        at = next;
+        next += TEXTS_AT + Character.BYTES * fieldCount();
+        return true;
+    }
+
+    public HistoryEventKind kind() {
+        return KINDS[block.get(at)];
+    }
+
+    public long number() {
+        return block.getLong(at + NUMBER_AT);
+    }
+
+    public long timeMillis() {
+        return block.getLong(0) + block.getInt(at + TIME_AT);
+    }
+
+    int hop() {
+        return block.getShort(at + HOP_AT);
+    }
+
+    private int fieldCount() {
+        return Byte.toUnsignedInt(block.get(at + COUNT_AT));
+    }
+
+    private int indexOf(int field) {
+        return field < fieldCount() ? block.getChar(at + TEXTS_AT + Character.BYTES * field) : 0;
+    }
+
+    String text(int field) {
+        int index = indexOf(field);
+        String text = texts[index];
+        if (text == null) {
+            text = new String(block.array(), offsets[index] + Character.BYTES, block.getChar(offsets[index]), UTF_8);
+            texts[index] = text;
+        }
+        return text;
+    }
+
+    /** Returns whether a send has one of the {@link TraceKeys}. */
+    public boolean hasAny(TraceKeys keys) {
+        for (int field = MESSAGE_ID; field <= TRACE_ID; field++) {
+            int offset = offsets[indexOf(field)];
+            int from = offset + Character.BYTES;
+            if (offset > 0 && keys.contains(block.array(), from, from + block.getChar(offset))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    boolean isUnrouted() {
+        return fieldCount() <= FIRST_TARGET;
+    }
+
+    /** Returns the part of a send's route that a user may see, or null if there is none. */
+    public MessageTrace.@Nullable Route route(HistoryAccess access) {
+        List<String> queues =
+                IntStream.range(FIRST_TARGET, fieldCount()).mapToObj(this::text).filter(access::mayTraceQueue).toList();
+        boolean visible = isUnrouted() ? access.mayTraceUnrouted(text(EXCHANGE), text(ROUTING_KEY)) : !queues.isEmpty();
+        return visible ? new MessageTrace.Route(text(EXCHANGE), text(ROUTING_KEY), queues) : null;
+    }
+}
