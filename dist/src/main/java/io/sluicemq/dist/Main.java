@@ -19,6 +19,7 @@ import io.sluicemq.cli.admin.MessageOperationCommand;
 import io.sluicemq.cli.admin.QueueActionCommand;
 import io.sluicemq.cli.admin.ReceiveCommand;
 import io.sluicemq.cli.admin.ReloadCommand;
+import io.sluicemq.cli.admin.ReplayCommand;
 import io.sluicemq.cli.admin.RequestCommand;
 import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.SendCommand;
@@ -27,6 +28,7 @@ import io.sluicemq.cli.admin.ShellCompletionCommand;
 import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.SubscribeCommand;
 import io.sluicemq.cli.admin.TopCommand;
+import io.sluicemq.cli.admin.TraceCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
 import io.sluicemq.cli.http.ContextCommand;
@@ -71,7 +73,8 @@ public final class Main implements Runnable, LocalBrokerLocator {
             Section.of("Send and receive", "send", "receive", "subscribe", "request"),
             Section.of("Manage resources", "declare", "delete", "limit", "pause", "resume", "close", "xa"),
             Section.of("Manage stored messages",
-                    "browse", "move", "copy", "retry", "deliver", "purge", "export-messages", "import-messages"),
+                    "browse", "trace", "move", "copy", "retry", "replay", "deliver", "purge", "export-messages",
+                    "import-messages"),
             Section.of("Control access", "user", "group", "auth"),
             Section.of("Connect brokers", "cluster", "shard", "link"),
             Section.of("Back up and repair", "backup", "journal"),
@@ -143,6 +146,8 @@ public final class Main implements Runnable, LocalBrokerLocator {
             case "purge" -> new QueueActionCommand.Purge();
             case "move" -> new MessageOperationCommand.Move();
             case "copy" -> new MessageOperationCommand.Copy();
+            case "trace" -> new TraceCommand();
+            case "replay" -> new ReplayCommand();
             case "retry" -> new MessageOperationCommand.Retry();
             case "deliver" -> new MessageOperationCommand.Deliver();
             case "export-messages" -> new ExportMessagesCommand();

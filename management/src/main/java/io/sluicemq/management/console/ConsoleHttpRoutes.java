@@ -54,6 +54,7 @@ public final class ConsoleHttpRoutes {
             "pages/moves.js",
             "pages/shards.js",
             "pages/topics.js",
+            "pages/trace.js",
             "pages/groups.js",
             "pages/users.js",
             "pages/vhosts.js",

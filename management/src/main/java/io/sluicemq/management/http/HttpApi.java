@@ -38,6 +38,7 @@ import io.sluicemq.management.http.resource.QueueHttpRoutes;
 import io.sluicemq.management.http.resource.RoutePreviewHttpRoutes;
 import io.sluicemq.management.http.resource.SessionHttpRoutes;
 import io.sluicemq.management.http.resource.TopicHttpRoutes;
+import io.sluicemq.management.http.resource.TraceHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -129,6 +130,7 @@ public final class HttpApi {
         routes.addAll(new LimitHttpRoutes(broker, server).routes());
         routes.addAll(new QueueHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new MessageHttpRoutes(broker).routes());
+        routes.addAll(new TraceHttpRoutes(broker).routes());
         routes.addAll(new MessageOperationHttpRoutes(broker).routes());
         routes.addAll(new MessageImportHttpRoutes(broker).routes());
         routes.addAll(new AddressHttpRoutes(broker).routes());

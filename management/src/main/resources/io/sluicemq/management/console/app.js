@@ -13,6 +13,7 @@ import {queue} from './pages/queue.js';
 import {messages} from './pages/messages.js';
 import {subscriptions, topic, topics} from './pages/topics.js';
 import {address, addresses} from './pages/addresses.js';
+import {trace} from './pages/trace.js';
 import {links} from './pages/links.js';
 import {exchange, exchanges} from './pages/exchanges.js';
 import {connection, connections} from './pages/connections.js';
@@ -36,6 +37,7 @@ const PAGES = {
     flow: {0: flow, 1: flow, 3: flow},
     queues: {0: queues, 2: queue},
     messages: {2: messages},
+    trace: {0: trace},
     topics: {0: topics, 2: topic},
     subscriptions: {0: subscriptions},
     addresses: {0: addresses, 2: address},
@@ -55,11 +57,11 @@ const PAGES = {
 };
 
 /** The pages that are open to the role `management`. */
-const MANAGEMENT_PAGES = ['queues', 'exchanges', 'policies', 'connections', 'vhosts'];
+const MANAGEMENT_PAGES = ['queues', 'exchanges', 'policies', 'connections', 'trace', 'vhosts'];
 
 /** Groups with entries of [first path segment, text, required role]. */
 const MENU = {
-    Monitoring: [['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['connections', 'Connections'], ['events', 'Events']],
+    Monitoring: [['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['trace', 'Trace'], ['connections', 'Connections'], ['events', 'Events']],
     Messaging: [
         ['queues', 'Queues'], ['topics', 'Topics'], ['subscriptions', 'Subscriptions'], ['addresses', 'Addresses'],
         ['exchanges', 'Exchanges'], ['policies', 'Policies'],

@@ -1,6 +1,7 @@
 package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageAction.Kind;
 import io.sluicemq.api.admin.MessageOperationStatus;
@@ -100,6 +101,11 @@ public final class MessageOperationHttpRoutes {
                 route(Kind.RETRY, "Returns dead-lettered messages to their original queues"),
                 route(Kind.DELETE, "Deletes messages, including scheduled ones"),
                 route(Kind.DELIVER, "Makes scheduled messages ready now"),
+                HttpRoute.post(MessageHttpRoutes.QUEUE + "/replay", AdminRole.OPERATOR,
+                        "Sends messages from the history to a queue again",
+                        "`queue` (the same), `ids`, `selector`, `since`, `until`, `reason`, `count` (all), `preview`"
+                                + " (false), `wait` (20 seconds)",
+                        call -> start(call, Kind.REPLAY)),
                 HttpRoute.get(OPERATIONS, AdminRole.OPERATOR, "Recent operations on messages, newest first",
                         call -> ApiResponse.ofEach(
                                 visible(call).stream().filter(each -> !each.part).toList(), Operation::json)),
@@ -125,7 +131,7 @@ public final class MessageOperationHttpRoutes {
     }
 
     private static MessageAction action(ApiRequest call, Kind kind) {
-        String queue = call.textOrNull("queue");
+        String queue = kind == Kind.REPLAY ? call.text("queue", call.path("name")) : call.textOrNull("queue");
         String exchange = call.textOrNull("exchange");
         if (hasTarget(kind) && (queue == null ? exchange == null : exchange != null || !call.routingKey().isEmpty())) {
             throw ApiException.badRequest("expected either queue, or exchange and routing_key, in the body");
@@ -142,9 +148,10 @@ public final class MessageOperationHttpRoutes {
                 MessageHttpRoutes.selection(call).first(call.bodyNumber("count", 1, Long.MAX_VALUE, Long.MAX_VALUE));
         long wait = call.bodyNumber("wait", 0, MAX_WAIT_SECONDS, MAX_WAIT_SECONDS);
         Operation operation = new Operation(call, selection.selector(), action(call, kind));
+        HistoryQuery replayed = kind == Kind.REPLAY ? TraceHttpRoutes.query(call, selection.limit()) : null;
         PartitionedOperation partitioned =
                 call.shards() instanceof ShardRequests shards
-                        ? new PartitionedOperation(call, shards, selection)
+                        ? new PartitionedOperation(call, shards, selection, operation.action)
                         : null;
         Consumer<MessageOperationStatus> progress = status -> operation.status = status;
         CompletableFuture<MessageOperationStatus> result;
@@ -154,10 +161,15 @@ public final class MessageOperationHttpRoutes {
             if (!operation.part && (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER)) {
                 throw ApiException.busy("too many operations on messages are running");
             }
-            result = partitioned != null
-                    ? partitioned.start(progress, operation.cancellation)
-                    : broker.apply(call.actor(), operation.virtualHost, operation.queue, selection, operation.action,
-                            progress, operation.cancellation);
+            if (partitioned != null) {
+                result = partitioned.start(progress, operation.cancellation);
+            } else if (replayed != null) {
+                result = broker.replay(call.actor(), operation.virtualHost, operation.queue, replayed, operation.action,
+                        progress, operation.cancellation);
+            } else {
+                result = broker.apply(call.actor(), operation.virtualHost, operation.queue, selection, operation.action,
+                        progress, operation.cancellation);
+            }
             if (operations.size() >= MAX_KEPT) {
                 operations.stream().filter(each -> each.ended.isDone()).findFirst().ifPresent(operations::remove);
             }

@@ -1,6 +1,7 @@
 package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageOperationStatus.State;
 import io.sluicemq.api.admin.MessageSelection;
@@ -28,6 +29,7 @@ final class PartitionedOperation {
     private final ObjectNode request;
     private final String virtualHost;
     private final MessageSelection selection;
+    private final boolean replays;
     private final Map<String, JsonNode> partitions;
 
     /** The latest JSON of the operation on each shard. */
@@ -36,12 +38,13 @@ final class PartitionedOperation {
     private final List<String> failures = new ArrayList<>();
 
     /** @throws ApiException if no shard has the queue */
-    PartitionedOperation(ApiRequest call, ShardRequests shards, MessageSelection selection) {
+    PartitionedOperation(ApiRequest call, ShardRequests shards, MessageSelection selection, MessageAction action) {
         this.shards = shards;
         this.request = call.json().deepCopy();
         this.virtualHost = call.virtualHost();
         this.selection = selection;
-        this.partitions = shards.partitions(call);
+        this.replays = action.kind() == MessageAction.Kind.REPLAY;
+        this.partitions = replays ? shards.partitions(virtualHost, action.routingKey()) : shards.partitions(call);
         shards.describeMissing().ifPresent(failures::add);
     }
 
@@ -54,7 +57,7 @@ final class PartitionedOperation {
                 cancelled |= !hasAll() && (cancellation.isDone() || !run(shard, progress, cancellation));
             }
             return hasAll() || (failures.isEmpty() && !cancelled)
-                    ? status(State.COMPLETED, null)
+                    ? status(State.COMPLETED, incompleteness())
                     : failures.isEmpty()
                             ? status(State.CANCELLED, null)
                             : status(State.FAILED, String.join("; ", failures));
@@ -63,7 +66,7 @@ final class PartitionedOperation {
 
     /** Returns whether the count is reached, or every ID has been found. */
     private boolean hasAll() {
-        int ids = selection.ids().size();
+        int ids = replays ? 0 : selection.ids().size(); // a correlation ID selects any number of messages
         return sum("processed") >= Math.min(selection.limit(), ids == 0 ? Long.MAX_VALUE : ids);
     }
 
@@ -103,6 +106,13 @@ final class PartitionedOperation {
         }
     }
 
+    /** Returns why the completed parts of a replay may lack messages, or null. */
+    private @Nullable String incompleteness() {
+        return parts.entrySet().stream().filter(each -> replays && each.getValue().hasNonNull("reason"))
+                .map(each -> "shard " + each.getKey() + ": " + each.getValue().get("reason").asString())
+                .reduce((first, second) -> first + "; " + second).orElse(null);
+    }
+
     private long sum(String field) {
         return parts.values().stream().mapToLong(each -> each.path(field).asLong()).sum();
     }
@@ -114,7 +124,7 @@ final class PartitionedOperation {
         // Each partition skips the IDs of the others.
         long skipped = selection.ids().isEmpty()
                 ? sum("skipped")
-                : state == State.COMPLETED && !hasAll() ? selection.ids().size() - processed : 0;
+                : state == State.COMPLETED && !hasAll() ? Math.max(0, selection.ids().size() - processed) : 0;
         return new MessageOperationStatus(state, sum("total") + ahead, sum("examined"), processed, skipped,
                 sum("remaining") + ahead, reason == null ? null : new BrokerError.Unavailable(reason));
     }

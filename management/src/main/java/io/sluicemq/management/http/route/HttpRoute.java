@@ -22,7 +22,7 @@ public record HttpRoute(
         @Nullable String body, Handler handler) {
 
     private static final Pattern MANAGEMENT_PATHS = Pattern.compile("/api/(overview|whoami|vhosts|vhost-limits|queues"
-            + "|exchanges|bindings|policies|connections|channels|consumers|history|operations)(/.*)?");
+            + "|exchanges|bindings|policies|connections|channels|consumers|history|operations|trace)(/.*)?");
 
     private static final Pattern FIELD = Pattern.compile("`([^`]+)`");
 

@@ -193,8 +193,13 @@ public final class ShardRequests {
 
     /** Returns the JSON of each partition of the queue in the request's path, by shard. */
     public SequencedMap<String, JsonNode> partitions(ApiRequest call) {
+        return partitions(call.path("vhost"), call.path("name"));
+    }
+
+    /** Like {@link #partitions(ApiRequest)}, for a queue that the path does not name. */
+    public SequencedMap<String, JsonNode> partitions(String virtualHost, String queue) {
         SequencedMap<String, JsonNode> found = new LinkedHashMap<>();
-        gather(Outgoing.get("queues", call.path("vhost"), call.path("name")), false)
+        gather(Outgoing.get("queues", virtualHost, queue), false)
                 .forEach((shard, response) -> found.put(shard, ApiJson.read(response.body())));
         return found;
     }

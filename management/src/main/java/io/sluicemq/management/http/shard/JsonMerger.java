@@ -22,7 +22,7 @@ final class JsonMerger {
     /** Arrays whose elements each belong to one shard, which they then name. */
     private static final Set<String> PER_SHARD = Set.of(ROWS, "addresses", "consumer_details", "consumers", "episodes",
             "links", "producer_details", "producers", "resources", "waiting", "waits", "reached", "backlogs",
-            "unrouted");
+            "unrouted", "traces");
 
     /** Definitions, and values that describe one process. The first that is not null stays. */
     private static final Set<String> FIRST = Set.of("arguments", "effective_policy_definition", "from", "interval_ms",

@@ -42,7 +42,7 @@ public final class ShardRules {
         SETTINGS("GET (([a-z-]*permissions|vhost-limits|[a-z-]*policies|parameters|users)(/.*)?"
                 + "|vhosts/_/[a-z-]*permissions)"),
         /** The handler queries the shards itself. */
-        HANDLER("GET (shards|definitions)|POST queues/_/_/(count|move|copy|retry|delete|deliver)"),
+        HANDLER("GET (shards|definitions)|POST queues/_/_/(count|move|copy|retry|delete|deliver|replay)"),
         /** A paged list of what has a part on each shard. */
         SUMMED_LIST("GET (queues|topics|subscriptions|addresses|bindings|exchanges)(/_)?"),
 
@@ -54,7 +54,7 @@ public final class ShardRules {
         DETAIL("GET ((queues|topics|subscriptions)/_/_|why)"),
 
         SUM("GET (overview|vhosts(/_)?|flow|history(/_/_)?|why/history|unrouted|addresses/_/_/routing"
-                + "|route/_/_|queues/_/_/bindings|exchanges/_/_(/bindings/source)?)"),
+                + "|route/_/_|queues/_/_/bindings|exchanges/_/_(/bindings/source)?)|POST trace/_"),
 
         /** An array of what belongs to one shard. */
         ROWS("GET (addresses/_/_|events|operations/_|connections/_/channels)"),
@@ -233,6 +233,8 @@ public final class ShardRules {
                     .set("episodes", sorted(kept, descending("start"), kept.size()));
         }
         return switch (route.path()) {
+            case "/api/trace/{vhost}" -> ((ObjectNode) json).set("traces",
+                    sorted(json.path("traces"), descending("at").reversed(), Integer.MAX_VALUE));
             case "/api/events" -> sorted(json, descending("at"), call.number("count", 1, Integer.MAX_VALUE, 200));
             case "/api/unrouted" -> sorted(json, descending("last_at"), json.size());
             case "/api/operations/{vhost}" -> sorted(json, descending("started"), json.size());

@@ -3,7 +3,7 @@
 import {h, announce} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {chip, errorText, InputError, link, panel, readOnlyHint, showDialog, table, title} from '../components.js';
+import {capitalized, chip, errorText, InputError, link, panel, readOnlyHint, showDialog, table, title} from '../components.js';
 import {ACTIONS as QUEUE_ACTIONS} from './actions.js';
 import {checkName} from './administration.js';
 import {messageDetails, save} from './message.js';
@@ -72,6 +72,7 @@ export const messages = {
                     h('div', {class: 'actions'},
                         button('Download body', context, async () =>
                             save(await api.download(queuePath(context, 'messages', opened.id, 'body')), opened.id + '.bin')),
+                        opened.jms_message_id && h('a', {href: link('trace') + api.query({vhost: info.vhost, id: opened.jms_message_id})}, 'Trace'),
                         button('Close', context, () => { context.state.opened = null; }))),
                 !operations.every(isRunning) && operationsPanel('Recent operations', operations.filter(each => !isRunning(each)).slice(0, 5), context),
             ],
@@ -279,7 +280,7 @@ async function confirm(action, context) {
 const operationsPanel = (heading, operations, context) => panel(heading, table({
     caption: heading, rows: operations, key: each => each.id,
     columns: [
-        {name: 'Operation', cell: each => [ACTIONS[each.action].name, ' ', h('code', null, each.selector)]},
+        {name: 'Operation', cell: each => [ACTIONS[each.action]?.name ?? capitalized(each.action), ' ', h('code', null, each.selector)]},
         {name: 'Started', wide: true, cell: each => f.dateTime(each.started) + ' by ' + each.user},
         {name: 'State', cell: each => [
             chip({running: 'good', completed: 'good', blocked: 'warn', failed: 'bad'}[each.state] ?? 'neutral', each.state), ' ', each.reason]},

@@ -286,4 +286,27 @@ class ClusterForwardingTest {
 
         assertThat(drain(cluster.connect("a").createChannel(), "rolling")).containsExactly("before", "after");
     }
+
+    @Test
+    void shouldTraceAndReplayAfterAChangeOfLeader() throws Exception {
+        assertThat(askFollower("PUT", "/api/address-settings/traced", "guest", "{\"history-max-age\":\"1h\"}")
+                .statusCode()).isLessThan(300);
+        Channel channel = cluster.connect("b").createChannel();
+        channel.queueDeclare("traced", true, false, false, null);
+        channel.confirmSelect();
+        InteropCluster.publish(channel, "traced", "order");
+        channel.queuePurge("traced");
+        assertThat(askFollower("POST", "/api/trace/%2F", "guest", "{}").body()).contains("\"state\":\"purged\"");
+        channel.queueDeclare("replayed", true, false, false, null); // replicates the events that the trace has written
+
+        cluster.lead("c");
+
+        await().atMost(TIMEOUT)
+                .untilAsserted(() -> assertThat(askFollower("POST", "/api/trace/%2F", "guest", "{}").body())
+                        .contains("\"state\":\"purged\""));
+        askFollower("POST", "/api/queues/%2F/traced/replay", "guest", "{\"queue\":\"replayed\"}");
+        try (Connection connection = cluster.connect("c")) {
+            assertThat(InteropCluster.drain(connection.createChannel(), "replayed")).containsExactly("order");
+        }
+    }
 }

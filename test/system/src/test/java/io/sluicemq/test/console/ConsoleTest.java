@@ -54,7 +54,7 @@ class ConsoleTest {
     private static final List<String> PAGES = List.of(
             "", "flow", "queues", "queues/%2F/orders", "addresses", "policies", "exchanges", "exchanges/%2F/stocks",
             "connections",
-            "messages/%2F/orders", "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders",
+            "messages/%2F/orders", "queues/%2F/reports", "events", "trace", "settings", "flow/queue/%2F/orders",
             "flow/exchange/%2F/stocks",
             "flow/vhost/%2F/-", "cluster", "why", "users", "permissions", "vhosts", "vhosts/other",
             "topics", "subscriptions", "links", "groups", "addresses/%2F/orders", "nothing/of/that");

@@ -5,6 +5,10 @@ import static io.sluicemq.campaign.messages.DeadLetteredOrders.ORIGIN;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.campaign.messages.DeadLetteredOrders;
 import io.sluicemq.campaign.messages.QueueApiClient;
 import io.sluicemq.process.BrokerProcess;
@@ -39,7 +43,8 @@ class MessagesPageTest {
     @BeforeAll
     static void start() throws Exception {
         browser = new ConsoleDriver();
-        broker = BrokerProcess.probed(256).temporaryData().http().start();
+        broker = BrokerProcess.probed(256).config("address-settings: [{match: payments, history-max-age: 1h}]")
+                .temporaryData().http().start();
         api = new QueueApiClient(broker.httpUri());
         DeadLetteredOrders.create(broker, MESSAGES);
         browser.size(1280, 720);
@@ -168,5 +173,36 @@ class MessagesPageTest {
 
         awaitText("Moved 2 messages. Stopped early: cancelled");
         awaitText("6 messages found");
+    }
+
+    @Test
+    void shouldShowTheTimelineOfAMessage() throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setPort(broker.port());
+        try (Connection connection = factory.newConnection("checkout")) {
+            Channel channel = connection.createChannel();
+            channel.confirmSelect();
+            channel.queueDeclare("payments.dead", true, false, false, null);
+            channel.queueDeclare("payments", true, false, false,
+                    Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "payments.dead"));
+            channel.basicPublish("", "payments",
+                    new AMQP.BasicProperties.Builder().deliveryMode(2).messageId("payment-17")
+                            .correlationId("order-17").build(),
+                    new byte[0]);
+            channel.waitForConfirmsOrDie(60_000);
+            channel.basicReject(channel.basicGet("payments", false).getEnvelope().getDeliveryTag(), true);
+            channel.basicReject(channel.basicGet("payments", false).getEnvelope().getDeliveryTag(), false);
+            await().atMost(Duration.ofMinutes(1)).until(() -> channel.messageCount("payments.dead") == 1);
+        }
+
+        browser.open(broker.httpUri() + "/?trace#/trace");
+        until("document.querySelector('[name=vhost]')?.value");
+        type("[name=id]", "order-17" + Keys.ENTER);
+
+        awaitText("payments.dead: ready");
+        assertThat(browser.eval("[...document.querySelectorAll('.timeline b')].map(each => each.innerText).join()")
+                .asString())
+                .isEqualTo("Sent,Enqueued,Delivered,Returned,Delivered,Removed,Dead-lettered,Enqueued");
+        screenshot("trace");
     }
 }

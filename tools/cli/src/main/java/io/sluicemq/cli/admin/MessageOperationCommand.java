@@ -61,15 +61,20 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     }
 
     final JsonNode run(HttpApiClient api, ObjectNode request) {
-        JsonNode status = shard.restrict(api).post(selection.path(api, action), request);
+        return follow(this, api, shard.restrict(api).post(selection.path(api, action), request));
+    }
+
+    /** Shows the progress of a started operation, and returns its last status. */
+    static JsonNode follow(BrokerCommand command, HttpApiClient api, JsonNode started) {
+        JsonNode status = started;
         String path = api.pathInHost("operations", status.path("id").asString());
         api.restrictTo(null); // the operation runs on the shard that was asked
-        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(spec, api.duplicate(), own -> {
-            err().println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
+        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(command.spec, api.duplicate(), own -> {
+            command.err().println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
             return 0;
         }));
         Runtime.getRuntime().addShutdownHook(cancel);
-        ProgressReporter progress = new ProgressReporter(err());
+        ProgressReporter progress = new ProgressReporter(command.err());
         try {
             while (List.of("running", "blocked").contains(status.path("state").asString())) {
                 progress.update(status.path("examined").asLong(), status.path("total").asLong(),

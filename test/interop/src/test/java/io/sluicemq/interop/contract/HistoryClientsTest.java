@@ -1,0 +1,122 @@
+package io.sluicemq.interop.contract;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.cli.admin.DeclareCommand;
+import io.sluicemq.cli.admin.ReplayCommand;
+import io.sluicemq.cli.admin.TraceCommand;
+import io.sluicemq.server.SluiceMQ;
+import jakarta.jms.Message;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.eclipse.paho.mqttv5.client.MqttAsyncClient;
+import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
+import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
+import org.eclipse.paho.mqttv5.common.MqttMessage;
+import org.eclipse.paho.mqttv5.common.packet.MqttProperties;
+import org.eclipse.paho.mqttv5.common.packet.UserProperty;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import picocli.CommandLine;
+
+/** Every client's messages can be traced by the IDs that its application sees, and replayed to it. */
+@Tag("full")
+class HistoryClientsTest {
+    private static SluiceMQ broker;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws IOException {
+        broker = SluiceMQ.builder().port(0).httpPort(0).config(Files.writeString(directory.resolve("sluicemq.yaml"), """
+                users: [{name: guest, password: guest, role: administrator}]
+                address-settings: [{match: '#', history-max-age: 1h}]
+                """)).start();
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+        assertThat(broker.failedTasks()).isZero();
+    }
+
+    private static String run(Object command, String... arguments) {
+        StringWriter text = new StringWriter();
+        int exitCode = new CommandLine(command).setOut(new PrintWriter(text, true)).setErr(new PrintWriter(text, true))
+                .execute(Stream.concat(Stream.of(arguments), Stream.of("--url", broker.httpUri().orElseThrow()))
+                        .toArray(String[]::new));
+        assertThat(exitCode).as("%s: %s", List.of(arguments), text).isZero();
+        return text.toString();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldTraceAndReplay(ContractClient client) throws Exception {
+        ContractDestination queue = ContractDestination.queue("q" + client);
+        String traceId = UUID.randomUUID().toString().replace("-", "");
+        run(new DeclareCommand(), "queue", queue.name());
+        ContractConnection connection =
+                client.driver
+                        .connect(new ContractDriver.Settings(broker.amqpPort(), "guest", "guest", client.name(), true));
+        try {
+            ContractSession session = connection.session();
+            session.send(queue, new ContractMessage(
+                    "order", Map.of("traceparent", "00-" + traceId + "-00f067aa0ba902b7-01"), "c" + client, null,
+                    false));
+            ContractSession.Receiver receiver = session.consume(queue);
+            receiver.take("order");
+
+            ContractFixture.eventually(() -> assertThat(run(new TraceCommand(), traceId)).containsSubsequence(
+                    "correlation ID c" + client, "sent", "user guest", "enqueued", "delivered", "removed",
+                    ": acknowledged"));
+            run(new ReplayCommand(), queue.name(), "--id", "c" + client, "-y");
+            receiver.take("order");
+
+            if (session instanceof JmsContractSession jms) {
+                Message message = jms.jms.createTextMessage("identified");
+                jms.producer(queue).send(message);
+                receiver.take("identified");
+                assertThat(run(new TraceCommand(), message.getJMSMessageID())).containsOnlyOnce("delivered");
+            }
+        } finally {
+            connection.close();
+        }
+    }
+
+    @Test
+    void shouldTraceAnMqttMessage() throws Exception {
+        String traceId = "4bf92f3577b34da6a3ce929d0e0e4736";
+        long timeout = ContractFixture.TIMEOUT.toMillis();
+        MqttAsyncClient paho =
+                new MqttAsyncClient("tcp://127.0.0.1:" + broker.amqpPort(), "sensor", new MemoryPersistence());
+        MqttConnectionOptions options = new MqttConnectionOptions();
+        options.setUserName("guest");
+        options.setPassword("guest".getBytes(UTF_8));
+        paho.connect(options).waitForCompletion(timeout);
+        try {
+            MqttProperties properties = new MqttProperties();
+            properties.setCorrelationData("reading-1".getBytes(UTF_8));
+            properties.setUserProperties(
+                    List.of(new UserProperty("traceparent", "00-" + traceId + "-00f067aa0ba902b7-01")));
+            paho.subscribe("plant/#", 1).waitForCompletion(timeout);
+            paho.publish("plant/1", new MqttMessage(new byte[1], 1, true, properties)).waitForCompletion(timeout);
+
+            ContractFixture.eventually(() -> assertThat(run(new TraceCommand(), "reading-1"))
+                    .containsSubsequence(traceId, "sent", "sensor", "plant.1", "delivered"));
+        } finally {
+            paho.disconnect(0).waitForCompletion(timeout);
+            paho.close(true);
+        }
+    }
+}

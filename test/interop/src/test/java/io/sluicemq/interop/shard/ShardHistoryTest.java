@@ -1,0 +1,78 @@
+package io.sluicemq.interop.shard;
+
+import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.cli.admin.ReplayCommand;
+import io.sluicemq.cli.admin.ShardCommand;
+import io.sluicemq.cli.admin.TraceCommand;
+import io.sluicemq.interop.shard.ShardOperator.Result;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The commands for the message history, through a shard that does not have all of it. */
+@Tag("full")
+class ShardHistoryTest {
+    private ShardedBrokers shards;
+    private ShardOperator a;
+    private ShardOperator b;
+
+    @BeforeEach
+    void prepare(@TempDir Path directory) {
+        shards = new ShardedBrokers(directory, "a", "b");
+        shards.yaml = ShardOperator.YAML + "address-settings: [{match: orders, history-max-age: 1h}]\n";
+        a = new ShardOperator(shards, "a", "guest");
+        b = new ShardOperator(shards, "b", "guest");
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        shards.close();
+    }
+
+    @Test
+    void shouldMoveTheHistoryWithItsVirtualHost() throws Exception {
+        shards.startAll();
+        b.fill("orders", 3);
+        shards.channel("b").basicGet("orders", true);
+
+        Result move = a.run(new ShardCommand(), "move", "/", "b", "--timeout", "60");
+        assertThat(move.exitCode()).as(move.err()).isZero();
+        shards.restart("b");
+        shards.channel("a").queuePurge("orders");
+
+        eventually(() -> {
+            Result trace = a.run(new TraceCommand(), "JMSDeliveryMode = 'PERSISTENT'");
+            assertThat(trace.err()).isEmpty();
+            assertThat(trace.out()).contains("on shard b", "State in orders: auto-acknowledged",
+                    "State in orders: purged");
+        });
+        assertThat(a.run(new ReplayCommand(), "orders", "--reason", "purged", "-y").err())
+                .endsWith("2 messages replayed\n");
+        assertThat(shards.channel("a").basicGet("orders", true).getBody()).asString().isEqualTo("b1");
+        assertThat(a.run(new TraceCommand(), "unknown").exitCode()).isOne();
+    }
+
+    @Test
+    void shouldNameTheLinkAndReplayATransferredMessageOnce() throws Exception {
+        shards.placements = "{virtual-host: /, partitioned: true}";
+        shards.startAll();
+        eventually(() -> a.get("overview"));
+        assertThat(a.send("PUT", "/api/queues/%2F/orders", "{\"durable\":true}").statusCode()).isEqualTo(201);
+        a.fill("orders", 1);
+        b.fill("orders", 1);
+        shards.channel("b").basicConsume("orders", true, (_, _) -> {}, _ -> {});
+
+        eventually(
+                () -> assertThat(ShardOperator.json(a.send("POST", "/api/trace/%2F", "{}")).findValuesAsString("state"))
+                        .containsExactlyInAnyOrder("transferred", "auto-acknowledged", "auto-acknowledged"));
+
+        eventually(() -> assertThat(b.run(new TraceCommand()).out()).contains("transferred by link"));
+        eventually(() -> assertThat(a.run(new ReplayCommand(), "orders", "--dry-run").err())
+                .endsWith("2 messages would be replayed\n"));
+    }
+}
