@@ -139,12 +139,20 @@ final class BridgedSluiceMq implements BridgedNode {
         return LiveHeapProbe.bytes(process.pid(), sandbox.directory()).orElseThrow() >> 20;
     }
 
+    JsonNode post(String path, String json) throws Exception {
+        return JsonMapper.shared().readTree(request("POST", path, json));
+    }
+
     private String request(String method, String path) throws Exception {
+        return request(method, path, "");
+    }
+
+    private String request(String method, String path, String body) throws Exception {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + httpPort + path))
                 .header("Authorization",
                         "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(StandardCharsets.UTF_8)))
                 .header("Content-Type", "application/json")
-                .method(method, HttpRequest.BodyPublishers.noBody())
+                .method(method, HttpRequest.BodyPublishers.ofString(body))
                 .timeout(BridgeResults.TIMEOUT)
                 .build();
         HttpResponse<String> response = http.send(request, HttpResponse.BodyHandlers.ofString());
