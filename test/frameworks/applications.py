@@ -4,7 +4,6 @@ import functools
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 from collections import Counter
@@ -257,9 +256,10 @@ def nagios(environment):
         environment.api("exchanges/%2F/amq.default/publish",
                         {"routing_key": "orders", "properties": {}, "payload": "order", "payload_encoding": "string"})
     environment.wait_for("the depths", lambda: environment.queues("messages"), {"orders": 3})
-    client = socket.create_connection(("127.0.0.1", environment.port))
-    client.sendall(b"CONNECT\nlogin:guest\npasscode:guest\n\n\0")
-    environment.wait_for("the connections", lambda: len(environment.api("connections")), 1)
+    environment.api("parameters/shovel/%2F/inbox", {"value": {
+        "src-uri": "amqp://", "src-queue": "inbox",
+        "dest-uri": f"amqp://guest:guest@127.0.0.1:{environment.port}", "dest-queue": "orders"}}, "PUT")
+    environment.wait_for("the shovel", lambda: [each["state"] for each in environment.api("shovels")], ["running"])
     node = "--node=" + environment.api("overview")["node"].split("@")[-1]
     problems = []
     for status, check, *options in [
