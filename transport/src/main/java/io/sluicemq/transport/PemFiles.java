@@ -1,5 +1,7 @@
 package io.sluicemq.transport;
 
+import java.io.ByteArrayOutputStream;
+import java.util.Arrays;
 import io.sluicemq.transport.TlsFileException.Part;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -29,9 +31,14 @@ import org.jspecify.annotations.Nullable;
 public final class PemFiles {
 
     private static final Pattern KEY =
-            Pattern.compile("-----BEGIN (ENCRYPTED )?PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END ");
+            Pattern.compile("-----BEGIN (ENCRYPTED |RSA |EC |)PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END ");
 
     private static final Pattern OTHER_KEY = Pattern.compile("-----BEGIN ([A-Z0-9 ]+ PRIVATE KEY)-----");
+
+    private static final int DER_INTEGER = 0x02;
+    private static final int DER_OCTET_STRING = 0x04;
+    private static final int DER_SEQUENCE = 0x30;
+    private static final int DER_LONG_LENGTH = 0x80;
 
     private PemFiles() {}
 
@@ -51,7 +58,7 @@ public final class PemFiles {
         }
     }
 
-    /** Reads a PKCS#8 key, which may be encrypted, and checks that it belongs to {@code publicKey}. */
+    /** Reads a key in PKCS#8, which may be encrypted, PKCS#1 or SEC 1, and checks that it belongs to {@code publicKey}. */
     public static PrivateKey privateKey(Path file, PublicKey publicKey, @Nullable String password)
             throws TlsFileException {
         String text = new String(bytes(Part.KEY, file), StandardCharsets.US_ASCII);
@@ -69,8 +76,11 @@ public final class PemFiles {
         PrivateKey key;
         try {
             byte[] encoded = Base64.getMimeDecoder().decode(matcher.group(2));
-            key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(
-                    matcher.group(1) == null ? new PKCS8EncodedKeySpec(encoded) : decrypt(encoded, password));
+            key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(switch (matcher.group(1)) {
+                case "" -> new PKCS8EncodedKeySpec(encoded);
+                case "ENCRYPTED " -> decrypt(encoded, password);
+                default -> toPkcs8(encoded, publicKey);
+            });
         } catch (GeneralSecurityException | IllegalArgumentException e) {
             throw new TlsFileException(
                     Part.KEY, "certificate requires a valid " + publicKey.getAlgorithm() + " private key", e);
@@ -79,6 +89,35 @@ public final class PemFiles {
             throw new TlsFileException(Part.KEY, "private key does not match the certificate", null);
         }
         return key;
+    }
+
+    /**
+     * The JDK reads only PKCS#8 (RFC 5208 §5), which adds a version and an algorithm to the formats that cert-manager
+     * and Helm write. The algorithm is the first element of the encoded public key (RFC 5280 §4.1).
+     */
+    private static PKCS8EncodedKeySpec toPkcs8(byte[] key, PublicKey publicKey) {
+        byte[] info = publicKey.getEncoded();
+        int start = 2 + ((info[1] & DER_LONG_LENGTH) == 0 ? 0 : info[1] & (DER_LONG_LENGTH - 1));
+        var fields = new ByteArrayOutputStream();
+        fields.writeBytes(der(DER_INTEGER, new byte[1]));
+        fields.writeBytes(Arrays.copyOfRange(info, start, start + 2 + info[start + 1]));
+        fields.writeBytes(der(DER_OCTET_STRING, key));
+        return new PKCS8EncodedKeySpec(der(DER_SEQUENCE, fields.toByteArray()));
+    }
+
+    /** Encodes a value of less than 64 KiB (X.690 §8.1.3). */
+    private static byte[] der(int tag, byte[] content) {
+        var out = new ByteArrayOutputStream();
+        out.write(tag);
+        if (content.length > 0xff) {
+            out.write(DER_LONG_LENGTH | 2);
+            out.write(content.length >> Byte.SIZE);
+        } else if (content.length >= DER_LONG_LENGTH) {
+            out.write(DER_LONG_LENGTH | 1);
+        }
+        out.write(content.length);
+        out.writeBytes(content);
+        return out.toByteArray();
     }
 
     private static PKCS8EncodedKeySpec decrypt(byte[] encoded, @Nullable String password) throws TlsFileException {

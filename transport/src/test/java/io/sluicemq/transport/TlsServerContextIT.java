@@ -1,5 +1,6 @@
 package io.sluicemq.transport;
 
+import java.util.Arrays;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -297,9 +298,29 @@ class TlsServerContextIT {
     }
 
     @Test
+    void shouldReadKeysInPkcs1AndSec1() throws Exception {
+        assertReadsBareKey("RSA", 1024, 26);
+        assertReadsBareKey("EC", 256, 28);
+        assertReadsBareKey("EC", 521, 25);
+    }
+
+    /** @param headerBytes the length of the PKCS#8 fields before the key */
+    private void assertReadsBareKey(String algorithm, int bits, int headerBytes) throws Exception {
+        var generator = KeyPairGenerator.getInstance(algorithm);
+        generator.initialize(bits);
+        var pair = generator.generateKeyPair();
+        byte[] pkcs8 = pair.getPrivate().getEncoded();
+        String body = Base64.getMimeEncoder().encodeToString(Arrays.copyOfRange(pkcs8, headerBytes, pkcs8.length));
+        String kind = algorithm + " PRIVATE KEY-----\n";
+        Path file = Files.writeString(dir.resolve("bare.key"), "-----BEGIN " + kind + body + "\n-----END " + kind);
+
+        assertThat(PemFiles.privateKey(file, pair.getPublic(), null)).isEqualTo(pair.getPrivate());
+    }
+
+    @Test
     void shouldExplainUnsupportedKeyFormats() throws Exception {
         Path certificate = certificates.certificate("server");
-        for (String kind : List.of("EC PRIVATE KEY", "RSA PRIVATE KEY")) {
+        for (String kind : List.of("DSA PRIVATE KEY", "OPENSSH PRIVATE KEY")) {
             Path other = Files.writeString(
                     dir.resolve("other.key"), "-----BEGIN " + kind + "-----\nAAAA\n-----END " + kind + "-----\n");
             assertInvalid(

@@ -178,7 +178,7 @@ final class BridgeConfigKeys {
     static final Option<Path> TLS_KEY = Option.of(
             "key",
             OptionType.PATH,
-            "PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.")
+            "PEM file with the private key. If unset, the key is in the file of `certificate`.")
             .example("link.key");
 
     static final ConfigSection TLS = new ConfigSection(

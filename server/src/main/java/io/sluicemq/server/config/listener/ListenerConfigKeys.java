@@ -42,7 +42,7 @@ public final class ListenerConfigKeys {
     public static final Option<Path> TLS_KEY = Option.of(
             "key",
             OptionType.PATH,
-            "PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.")
+            "PEM file with the private key. If unset, the key is in the file of `certificate`.")
             .example("server.key");
 
     public static final Option<String> TLS_STORE_PASSWORD =
