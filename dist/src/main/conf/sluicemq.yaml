@@ -41,7 +41,7 @@ listeners:
       # PEM file with the server certificate, followed by any intermediate certificates, or a PKCS#12 or JKS
       # key store. A relative path is resolved against the working directory.
       #certificate: server.pem
-      # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+      # PEM file with the private key. If unset, the key is in the file of `certificate`.
       #key: server.key
       # Password of the key store in `certificate`.
       #store-password: "change me"
@@ -99,7 +99,7 @@ http:
     # PEM file with the server certificate, followed by any intermediate certificates, or a PKCS#12 or JKS key
     # store. A relative path is resolved against the working directory.
     #certificate: server.pem
-    # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+    # PEM file with the private key. If unset, the key is in the file of `certificate`.
     #key: server.key
     # Password of the key store in `certificate`.
     #store-password: "change me"
@@ -719,7 +719,7 @@ bridges:
       #ca: ca.pem
       # PEM file with the client certificate, followed by any intermediate certificates, or a key store.
       #certificate: link.pem
-      # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+      # PEM file with the private key. If unset, the key is in the file of `certificate`.
       #key: link.key
       # Password of the key store in `certificate`.
       #store-password: "change me"
@@ -779,7 +779,7 @@ federations:
       #ca: ca.pem
       # PEM file with the client certificate, followed by any intermediate certificates, or a key store.
       #certificate: link.pem
-      # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+      # PEM file with the private key. If unset, the key is in the file of `certificate`.
       #key: link.key
       # Password of the key store in `certificate`.
       #store-password: "change me"
@@ -798,7 +798,7 @@ federations:
   #node: name
   # Address on which this node listens for the other nodes. Any but a loopback address requires `tls`.
   #host: "127.0.0.1"
-  # Addresses of all nodes, by name. Membership is changed with `sluicemq cluster`, not here.
+  # Addresses of all nodes, by name. Membership is changed with `sluicemq cluster` or `auto-join`.
   #nodes:
     #name:
       # Host name or address of the node. With `tls`, the node's certificate must contain it.
@@ -816,7 +816,7 @@ federations:
   #tls:
     # PEM file or key store with this node's certificate, valid for both server and client authentication.
     #certificate: node.pem
-    # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+    # PEM file with the private key. If unset, the key is in the file of `certificate`.
     #key: server.key
     # PEM file with the CA certificates of the nodes. Every certificate that they issue gives full access to
     # the cluster, so do not use the clients' CA.
@@ -829,6 +829,9 @@ federations:
     #key-alias: server
     # Password of the CA file if it is a PKCS#12 or JKS trust store.
     #ca-password: "change me"
+  # Create the cluster once all `nodes` run and none belongs to a cluster, and let the leader add or replace
+  # every node that has an empty data directory.
+  #auto-join: false
   # A follower starts an election when the leader has been silent for between half of this time and all of it.
   #election-timeout: 1s
   # `forward`: a follower relays its clients to the leader. `redirect`: it redirects AMQP 1.0 clients and
@@ -880,7 +883,7 @@ federations:
     #ca: ca.pem
     # PEM file with the client certificate, followed by any intermediate certificates, or a key store.
     #certificate: link.pem
-    # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+    # PEM file with the private key. If unset, the key is in the file of `certificate`.
     #key: link.key
     # Password of the key store in `certificate`.
     #store-password: "change me"

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param catchUpBytesPerSecond the limit for copying files to a follower; 0 for none
  * @param version the product version
  * @param maxRecordVersion the highest record version that this node accepts
+ * @param autoJoin whether the nodes create the cluster and add empty nodes without an operator
  */
 public record ClusterOptions(
         Path data,
@@ -30,7 +31,8 @@ public record ClusterOptions(
         long catchUpLogBytes,
         long catchUpBytesPerSecond,
         String version,
-        int maxRecordVersion) {
+        int maxRecordVersion,
+        boolean autoJoin) {
 
     NodeAddress ownAddress() {
         return Objects.requireNonNull(nodes.get(node), "this node's address");

@@ -1,5 +1,6 @@
 package io.sluicemq.cluster;
 
+import java.util.function.Consumer;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -190,14 +191,16 @@ final class LocalMember implements RaftEvents, ReplicaListener {
      * @param checkPeers runs when the peers can already see the new cluster ID, so that of two concurrent attempts at
      *     least one sees the other
      */
-    synchronized void found(Runnable checkPeers) throws IOException {
+    synchronized void found(Consumer<List<String>> checkPeers) throws IOException {
         if (phase != Phase.UNJOINED) {
             throw new IllegalStateException("this node already belongs to cluster " + report().clusterId());
         }
         var founder = MemberIdentity.create(UUID.randomUUID(), options.get().node(), MemberIdentity.Stage.FOUNDING);
         identity = founder;
         try {
-            checkPeers.run();
+            // Unlike the monitor's list, which a shutdown empties, the configuration always has every node.
+            checkPeers.accept(
+                    options.get().nodes().keySet().stream().filter(node -> !node.equals(founder.node())).sorted().toList());
             // A single broker may have written any record that this build knows.
             int written = hasJournal ? RecordVersion.CURRENT.number() : options.get().maxRecordVersion();
             requireReadable(written);
@@ -532,7 +535,10 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             return "using a restored data directory, and votes only if all members are reachable";
         }
         return switch (now) {
-            case UNJOINED -> "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";
+            case UNJOINED -> options.get().autoJoin()
+                    ? "not a cluster member; a leader adds it if it is empty, and a new cluster forms when all nodes"
+                            + " run and at most one has data"
+                    : "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";
             case JOIN_INTERRUPTED -> "waiting for a leader to complete its join";
             case DISK_FULL ->
                 "out of disk space, and replicates again when " + (DiskSpacePolicy.RESERVED_BYTES >> 20)

@@ -48,6 +48,7 @@ final class MembershipOperations {
     }
 
     private final String self;
+    private final boolean autoJoin;
     private final Duration electionWait;
     private final LocalMember local;
     private final NodeNetwork network;
@@ -65,6 +66,7 @@ final class MembershipOperations {
             LeadershipController leadership,
             StateChangeSignal changes) {
         this.self = options.node();
+        this.autoJoin = options.autoJoin();
         this.electionWait = options.electionTimeout().multipliedBy(2).plusSeconds(3);
         this.local = local;
         this.network = network;
@@ -74,15 +76,12 @@ final class MembershipOperations {
     }
 
     void init() {
-        List<String> joiners = new ArrayList<>();
-        try {
-            local.found(() -> monitor.peers().stream().filter(this::awaitsJoining).forEach(joiners::add));
-        } catch (IOException e) {
-            throw new IllegalStateException("cannot create the cluster: " + NodePayload.describe(e), e);
+        if (autoJoin) {
+            throw new IllegalStateException("cluster.auto-join creates the cluster; see 'sluicemq cluster status'");
         }
-        LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Created cluster {}", local.report().clusterId());
+        found();
         changes.await(this::knowsLeader, electionWait.multipliedBy(6), "the new cluster has not elected a leader");
-        for (String node : joiners) {
+        for (String node : monitor.peers()) {
             try {
                 execute(Operation.ADD, node);
             } catch (IllegalStateException | ClusterUnavailableException e) {
@@ -94,21 +93,60 @@ final class MembershipOperations {
         }
     }
 
-    private boolean awaitsJoining(String node) {
-        NodeReport peer = monitor.query(node);
-        if (peer.state() == NodeState.UNREACHABLE) {
-            // The first TLS handshake of a process can time out on a busy host.
-            peer = monitor.query(node);
+    private void found() {
+        try {
+            local.found(this::requireEmptyPeers);
+        } catch (IOException e) {
+            throw new IllegalStateException("cannot create the cluster: " + NodePayload.describe(e), e);
         }
-        if (!peer.clusterId().isEmpty()) {
-            throw new IllegalStateException("node " + node + " already belongs to cluster " + peer.clusterId()
-                    + "; run 'sluicemq cluster add " + self + "' or 'replace " + self + "' there");
+        LogEvent.CLUSTER_MEMBERSHIP_CHANGED.log(LOG, "Created cluster {}", local.report().clusterId());
+    }
+
+    /** A node that does not respond may belong to a cluster, so it prevents a new one too. */
+    private void requireEmptyPeers(List<String> peers) {
+        List<String> missing = new ArrayList<>();
+        for (String node : peers) {
+            NodeReport peer = monitor.query(node);
+            if (peer.state() == NodeState.UNREACHABLE) {
+                // The first TLS handshake of a process can time out on a busy host.
+                peer = monitor.query(node);
+            }
+            if (!peer.clusterId().isEmpty()) {
+                throw new IllegalStateException("node " + node + " already belongs to cluster " + peer.clusterId()
+                        + "; run 'sluicemq cluster add " + self + "' or 'replace " + self + "' there");
+            } else if (peer.state() != NodeState.UNJOINED) {
+                missing.add("node " + ClusterStatusView.describe(node, peer, local.report()));
+            } else if (!peer.isEmpty()) {
+                throw new IllegalStateException(
+                        "node " + node + " has data; run 'sluicemq cluster init' there, or empty its data directory");
+            }
         }
-        if (peer.state() != NodeState.UNREACHABLE && !(peer.state() == NodeState.UNJOINED && peer.joinable())) {
-            throw new IllegalStateException(
-                    "node " + node + " has data; run 'sluicemq cluster init' there, or empty its data directory");
+        if (!missing.isEmpty()) {
+            throw new IllegalStateException("no cluster was created, because every node in cluster.nodes must be"
+                    + " running: " + String.join("; ", missing));
         }
-        return peer.joinable();
+    }
+
+    /**
+     * With auto-join, creates the cluster on the only node that has data, or else on the first by name. Called
+     * periodically. {@link #rebuildMembers} then adds the others, so the formation resumes after a crash.
+     */
+    void foundIfAllAreNew() {
+        if (!autoJoin || System.nanoTime() - nextRebuildNanos < 0) {
+            return;
+        }
+        NodeReport own = local.report();
+        List<String> peers = monitor.peers();
+        boolean founder = !own.isEmpty() || peers.stream().allMatch(node -> self.compareTo(node) < 0);
+        if (founder && own.state() == NodeState.UNJOINED && own.clusterId().isEmpty()
+                && peers.stream().map(monitor::latest).allMatch(NodeReport::isEmpty)) {
+            try {
+                found();
+            } catch (IllegalStateException e) {
+                nextRebuildNanos = System.nanoTime() + REBUILD_BACK_OFF_NANOS;
+                LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Creating the cluster failed: {}", e.getMessage());
+            }
+        }
     }
 
     /** Runs the operation on the leader. The node is empty for a transfer to any follower. */
@@ -393,7 +431,7 @@ final class MembershipOperations {
         }
     }
 
-    /** On the leader, replaces the nodes that ask for it. Called periodically. */
+    /** On the leader, replaces the nodes that ask for it, and with auto-join the empty ones. Called periodically. */
     void rebuildMembers() {
         RaftMember raft = local.raft();
         if (raft == null || !raft.isReadyLeader() || System.nanoTime() - nextRebuildNanos < 0) {
@@ -416,6 +454,9 @@ final class MembershipOperations {
     }
 
     private boolean needsRebuild(String node, NodeReport peer) {
+        if (autoJoin && peer.isEmpty()) {
+            return true;
+        }
         NodeReport leader = local.report();
         // A corrupt node that an operator has removed stays removed.
         return peer.needsRebuild()

@@ -50,6 +50,11 @@ record NodeReport(
                 && (state == NodeState.LEADER || state == NodeState.FOLLOWER || state == NodeState.NO_QUORUM);
     }
 
+    /** Returns whether the node runs on a data directory without a journal or a membership. */
+    boolean isEmpty() {
+        return state == NodeState.UNJOINED && joinable && clusterId.isEmpty();
+    }
+
     boolean isForeignTo(NodeReport other) {
         return !clusterId.isEmpty() && !other.clusterId.isEmpty() && !clusterId.equals(other.clusterId);
     }

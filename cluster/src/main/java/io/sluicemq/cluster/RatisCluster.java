@@ -90,6 +90,7 @@ public final class RatisCluster implements Cluster {
         repeat(control, this::announcePeers);
         repeat(maintenance, () -> local.maintain(monitor));
         repeat(maintenance, () -> {
+            operations.foundIfAllAreNew();
             operations.rebuildMembers();
             operations.raiseRecordVersion();
         });

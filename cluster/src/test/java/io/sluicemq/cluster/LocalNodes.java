@@ -42,6 +42,8 @@ public final class LocalNodes implements AutoCloseable {
     /** Long enough that a busy machine does not depose the leader that a test relies on. */
     Duration electionTimeout = Duration.ofSeconds(3);
 
+    boolean autoJoin;
+
     private final Path root;
     private final Map<String, Node> nodes = new TreeMap<>();
     private final NodeAddress nowhere = new NodeAddress("127.0.0.1", 1, 1, 1);
@@ -123,12 +125,13 @@ public final class LocalNodes implements AutoCloseable {
             this.data = root.resolve(name);
         }
 
-        ClusterOptions options() {
+        ClusterOptions options(Node... unlisted) {
             Map<String, NodeAddress> addresses = new HashMap<>();
             nodes.forEach((other, node) -> addresses.put(other, addressOf(node)));
+            Stream.of(unlisted).forEach(node -> addresses.remove(node.name));
             return new ClusterOptions(
                     data, name, "127.0.0.1", addresses, tls, electionTimeout, catchUpLogBytes, catchUpRate, "test",
-                    maxRecordVersion);
+                    maxRecordVersion, autoJoin);
         }
 
         private NodeAddress addressOf(Node node) {
@@ -143,6 +146,13 @@ public final class LocalNodes implements AutoCloseable {
             Files.createDirectories(data);
             unreachable = List.of();
             cluster = RatisCluster.start(options(), this);
+        }
+
+        /** Creates a cluster as if these nodes had been added to the configuration later. */
+        void initWithout(Node... later) {
+            cluster.reload(options(later));
+            cluster.init();
+            cluster.reload(options());
         }
 
         /** Blocks the requests of this node to exactly these nodes. */
@@ -238,7 +248,7 @@ public final class LocalNodes implements AutoCloseable {
 
         @Override
         public Map<String, byte[]> initialDocuments() {
-            return Map.of("initial", new byte[1]);
+            return Map.of("initial", name.getBytes(UTF_8));
         }
 
         @Override

@@ -84,7 +84,7 @@ class RatisClusterIT {
         LocalNodes.await("the peers", () -> a.cluster.status().members().stream()
                 .limit(3)
                 .allMatch(member -> member.state() == NodeState.UNJOINED));
-        a.cluster.init();
+        a.initWithout(d);
         makeLeader(a);
     }
 
@@ -394,7 +394,7 @@ class RatisClusterIT {
     @Tag("full")
     void shouldStopANodeWithTheDirectoryOfAnUnrelatedCluster() throws IOException {
         d.start();
-        d.cluster.init();
+        d.initWithout(a, b, c);
         d.crash();
         formCluster();
         d.start();

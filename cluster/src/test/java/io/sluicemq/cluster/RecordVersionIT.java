@@ -50,7 +50,7 @@ class RecordVersionIT {
                 node.maxRecordVersion = CURRENT;
                 node.start();
             }
-            a.cluster.init();
+            a.initWithout(d);
             upgrade(b);
             upgrade(a);
             c.crash();

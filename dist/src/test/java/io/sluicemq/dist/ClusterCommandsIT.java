@@ -69,8 +69,11 @@ class ClusterCommandsIT {
     }
 
     private void start(String name, String yaml) throws IOException {
-        nodes.put(name,
-                SluiceMQ.builder().config(configure(name, yaml)).data(dir.resolve(name)).port(0).httpPort(0).start());
+        start(name, configure(name, yaml));
+    }
+
+    private void start(String name, Path file) {
+        nodes.put(name, SluiceMQ.builder().config(file).data(dir.resolve(name)).port(0).httpPort(0).start());
     }
 
     private String local(String node, int exitCode, String command) {
@@ -79,6 +82,19 @@ class ClusterCommandsIT {
                         .toArray(String[]::new));
         assertThat(result.code()).as(command + ": " + result).isEqualTo(exitCode);
         return result.out() + result.err();
+    }
+
+    /** Creates a cluster while the node's file omits the nodes with these letters as names. */
+    private String initWithout(String node, String omitted) throws IOException {
+        Path file = dir.resolve(node + ".yaml");
+        String complete = Files.readString(file);
+        nodes.remove(node).close();
+        start(node, Files.writeString(file, complete.replaceAll("[" + omitted + "]: \\{host[^}]*}, ", "")));
+        String output = local(node, 0, "cluster init");
+        awaitLeader(node);
+        Files.writeString(file, complete);
+        local(node, 0, "reload");
+        return output;
     }
 
     private String remote(String node, String command) {
@@ -137,7 +153,8 @@ class ClusterCommandsIT {
         assertThat(get("a", "/health/ready")).startsWith("503").contains("unjoined");
         assertThat(get("a", "/health/live")).startsWith("200");
         assertThat(local("a", 0, "why")).contains("blocked by the cluster");
-        assertThat(local("a", 0, "cluster init")).contains("leader a", "Node c was not added");
+        assertThat(local("a", 1, "cluster init")).contains("no cluster was created", "node c is unreachable");
+        assertThat(initWithout("a", "c")).contains("leader a");
         assertThat(local("a", 1, "cluster can-stop b")).contains("Node b cannot stop");
         start("c", "");
         remote("a", "cluster add c");
@@ -204,7 +221,7 @@ class ClusterCommandsIT {
         Files.move(dir.resolve("b"), dir.resolve("lost"));
         Files.move(dir.resolve("current"), dir.resolve("b"));
         start("b", GUEST);
-        local("b", 0, "cluster init");
+        initWithout("b", "ac");
         awaitLeader("b");
         assertThat(get("b", "/api/queues/shop/q")).contains("\"messages\":1", "\"max_messages\":7", "\"paused\":true");
         assertThat(local("b", 0, "user list")).contains("in shop:");

@@ -12,7 +12,7 @@ public interface ClusterAdmin {
     /** Returns this node's latest view without blocking. */
     ClusterStatus status();
 
-    /** Creates a cluster of this node, with its existing data, and adds the configured nodes that await joining. */
+    /** Creates a cluster of this node, with its existing data, and adds all others, which must run and be empty. */
     void init();
 
     /** Copies the data to a running node with an empty data directory and makes it a member. */

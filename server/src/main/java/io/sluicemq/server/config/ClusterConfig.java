@@ -45,7 +45,8 @@ public record ClusterConfig(
                 options.catchUpLogBytes(),
                 next.options.catchUpBytesPerSecond(),
                 options.version(),
-                options.maxRecordVersion());
+                options.maxRecordVersion(),
+                options.autoJoin());
         return new ClusterConfig(merged, followerClients, next.clientUris, next.serverTls, next.clientTls);
     }
 }

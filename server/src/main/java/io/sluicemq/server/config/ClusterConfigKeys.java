@@ -73,7 +73,7 @@ public final class ClusterConfigKeys {
 
     static final ConfigSectionMap NODES = new ConfigSectionMap(
             "nodes",
-            "Addresses of all nodes, by name. Membership is changed with `sluicemq cluster`, not here.",
+            "Addresses of all nodes, by name. Membership is changed with `sluicemq cluster` or `auto-join`.",
             NODE_NAME,
             new ConfigSection("NAME", "One node.", NODE_HOST, PORT, TRANSFER_PORT, FORWARD_PORT, CLIENT_URI));
 
@@ -97,6 +97,13 @@ public final class ClusterConfigKeys {
             "tls", "If present, nodes communicate over mutual TLS.", TLS_CERTIFICATE, ListenerConfigKeys.TLS_KEY,
             TLS_CA, ListenerConfigKeys.TLS_STORE_PASSWORD, ListenerConfigKeys.TLS_KEY_PASSWORD,
             ListenerConfigKeys.TLS_KEY_ALIAS, ListenerConfigKeys.TLS_CA_PASSWORD);
+
+    static final Option<Boolean> AUTO_JOIN = Option.of(
+            "auto-join",
+            OptionType.BOOLEAN,
+            "Create the cluster once all `nodes` run and none belongs to a cluster, and let the leader add or"
+                    + " replace every node that has an empty data directory.")
+            .defaultsTo(false);
 
     static final Option<Duration> ELECTION_TIMEOUT = Option.of(
             "election-timeout",
@@ -142,6 +149,7 @@ public final class ClusterConfigKeys {
             HOST,
             NODES,
             TLS,
+            AUTO_JOIN,
             ELECTION_TIMEOUT,
             FOLLOWER_CLIENTS,
             CATCH_UP_LOG,

@@ -91,7 +91,8 @@ public final class ClusterConfigReader {
                 section.get(ClusterConfigKeys.CATCH_UP_LOG),
                 section.get(ClusterConfigKeys.CATCH_UP_RATE),
                 version,
-                section.find(ClusterConfigKeys.MAX_RECORD_VERSION).orElse(RecordVersion.CURRENT.number()));
+                section.find(ClusterConfigKeys.MAX_RECORD_VERSION).orElse(RecordVersion.CURRENT.number()),
+                section.get(ClusterConfigKeys.AUTO_JOIN));
         return new ClusterConfig(
                 options, section.get(ClusterConfigKeys.FOLLOWER_CLIENTS), clientUris, serverTls, clientTls);
     }

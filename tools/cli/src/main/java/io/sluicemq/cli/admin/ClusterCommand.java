@@ -118,19 +118,11 @@ public final class ClusterCommand extends CommandGroup {
             description = "Create the cluster from this node's data.",
             footer = {
                 "",
-                "Run it once, on one node. The other running nodes, which must be empty, become members.",
+                "Run it once, on one node. All other nodes must be running and empty, and become members.",
                 "",
                 "  sluicemq cluster init"
             })
-    static final class Init extends Action {
-        @Override
-        int print(JsonNode response) {
-            response.path("members").valueStream().filter(member -> !member.path("voter").asBoolean()).forEach(
-                    member -> err().println("Node " + text(member, "name") + " was not added; start it and run"
-                            + " 'sluicemq cluster add " + text(member, "name") + "'."));
-            return super.print(response);
-        }
-    }
+    static final class Init extends Action {}
 
     @Command(
             name = "status",
