@@ -16,8 +16,8 @@ jobs:
     timeout-minutes: 90
     container: &container
       image: buildpack-deps:bookworm-scm
-      # The full-disk tests mount a small tmpfs. The init process reaps the brokers that crash tests kill.
-      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+      # The full-disk tests mount a small tmpfs, and the Kubernetes stage creates networks. The init process reaps the brokers that crash tests kill.
+      options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 1g
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
@@ -65,6 +65,8 @@ jobs:
         with:
           distribution: temurin
           java-version: "25"
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.stage == 'kubernetes'
       - run: .ci/run release --scale 4 --only ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: always()

@@ -46,13 +46,14 @@ jobs:
     timeout-minutes: 180
     container:
       image: buildpack-deps:bookworm-scm
-      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+      options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 1g
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
           java-version: "25"
+      - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD" && .ci/run && .ci/run release
       - uses: actions/upload-artifact@v4
         with:

@@ -1,9 +1,8 @@
-# NOT RUN by the build, which has no container runtime. Build the image with extras/docker/Dockerfile, then:
+# NOT RUN by the build, which has no Docker engine. Build the image with extras/docker/Dockerfile, then:
 #
 #   sh certificates.sh a b c
 #   openssl rand -hex 16 > tls/password
 #   docker compose up -d
-#   docker compose exec a sluicemq cluster init --data /var/lib/sluicemq
 #
 # Log in as admin with that password. Clients connect to ports 5672 to 5674; the consoles are on 15672 to 15674.
 x-user: &user
@@ -48,5 +47,6 @@ configs:
     content: |
       cluster:
         host: 0.0.0.0
+        auto-join: true
         nodes: {a: {host: a}, b: {host: b}, c: {host: c}}
         tls: {certificate: /run/secrets/node.pem, key: /run/secrets/node.key, ca: /run/secrets/ca.pem}

@@ -203,6 +203,7 @@ def check_dashboard(prometheus):
     panels = json.loads((ROOT / "dist/extras/grafana/sluicemq.json").read_text())["panels"]
     queries = [re.sub(r"\$job|\$instance", ".*", target["expr"]).replace("$__rate_interval", "20s")
                for panel in panels for target in panel.get("targets", [])]
+    queries = [each.replace(" > 0", "") for each in queries]  # some panels hide idle series
     empty = [each for each in queries if not prometheus.query(f"last_over_time(({each})[1h:5s])")]
     check(f"all {len(queries)} queries of the dashboard return data", not empty, empty)
 

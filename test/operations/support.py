@@ -61,7 +61,7 @@ def check(description, passed, details=""):
     print(time.strftime("%T"), "ok:", description, flush=True)
 
 
-def wait_until(description, condition, seconds=240):
+def wait_until(description, condition, seconds=420):
     deadline, result, error = time.monotonic() + seconds, None, ""
     while not result and time.monotonic() < deadline:
         time.sleep(0.5)

@@ -54,6 +54,8 @@
       <outputDirectory>extras</outputDirectory>
       <excludes>
         <exclude>docker/entrypoint</exclude>
+        <exclude>helm/sluicemq/files/alerts.yaml</exclude>
+        <exclude>helm/sluicemq/files/sluicemq.json</exclude>
       </excludes>
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>
@@ -82,6 +84,17 @@
       <source>extras/docker/entrypoint</source>
       <outputDirectory>extras/docker</outputDirectory>
       <fileMode>0755</fileMode>
+    </file>
+    <!-- In a checkout, the chart has symbolic links to these files. -->
+    <file>
+      <source>extras/prometheus/alerts.yaml</source>
+      <outputDirectory>extras/helm/sluicemq/files</outputDirectory>
+      <fileMode>0644</fileMode>
+    </file>
+    <file>
+      <source>extras/grafana/sluicemq.json</source>
+      <outputDirectory>extras/helm/sluicemq/files</outputDirectory>
+      <fileMode>0644</fileMode>
     </file>
   </files>
 </component>

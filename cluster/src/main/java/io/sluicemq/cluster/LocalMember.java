@@ -1,6 +1,5 @@
 package io.sluicemq.cluster;
 
-import java.util.function.Consumer;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -35,6 +34,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -200,7 +200,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         try {
             // Unlike the monitor's list, which a shutdown empties, the configuration always has every node.
             checkPeers.accept(
-                    options.get().nodes().keySet().stream().filter(node -> !node.equals(founder.node())).sorted().toList());
+                    options.get().nodes().keySet().stream().filter(node -> !node.equals(founder.node())).sorted()
+                            .toList());
             // A single broker may have written any record that this build knows.
             int written = hasJournal ? RecordVersion.CURRENT.number() : options.get().maxRecordVersion();
             requireReadable(written);

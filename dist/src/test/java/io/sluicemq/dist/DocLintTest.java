@@ -37,7 +37,7 @@ class DocLintTest {
             "docs/guides/embedding.md", "test/interop/src/test/java/io/sluicemq/embedding/EmbeddingDocsTest.java");
 
     /** Each marker states the reason. */
-    private static final int NOT_RUN = 13;
+    private static final int NOT_RUN = 15;
 
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
 

@@ -1,0 +1,61 @@
+# See docs/guides/kubernetes.md.
+
+# Required: the image that you built from extras/docker/Dockerfile, with its tag.
+image: ""
+imagePullSecrets: []
+
+# Nodes per shard: 1 is a single broker, and 3 or 5 form a replicated cluster.
+replicas: 1
+# Each shard is a StatefulSet that holds its own virtual hosts.
+shards: 1
+
+# Keys of sluicemq.yaml; see docs/reference/configuration.md. They take precedence over the keys that the chart generates.
+config: {}
+
+# A Secret with admin-password, and for monitoring, prometheus-password. If empty, the chart generates one.
+credentialsSecret: ""
+# A Secret with ca.crt, tls.crt, tls.key and shard-secret for the traffic between pods. If empty, the chart generates one.
+internalSecret: ""
+# A Secret with tls.crt and tls.key. If set, messaging uses TLS on port 5671, and port 15672 uses HTTPS.
+tlsSecret: ""
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+persistence:
+  size: 20Gi
+  # If empty, the default class is used.
+  storageClass: ""
+
+# The heap is at most half of the memory limit.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+monitoring:
+  # Creates a PodMonitor and a PrometheusRule, which need the Prometheus Operator, and a ConfigMap with the Grafana dashboard.
+  enabled: false
+  # The labels by which your Prometheus selects these objects.
+  labels: {}
+  # The PodMonitor's tlsConfig. With tlsSecret, it needs a serverName from that certificate, and ca for a private CA.
+  tlsConfig: {}
+
+# No two nodes of a cluster run where this node label has the same value. If empty, they may share a machine.
+topologyKey: kubernetes.io/hostname
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 990
+  runAsGroup: 990
+  fsGroup: 990
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+# Further environment variables of the broker, such as SLUICEMQ_JAVA_OPTS, in the syntax of a container's env.
+env: []
+# Further Secrets, each mounted at /etc/sluicemq-secrets/NAME, for the password and TLS files that config refers to.
+extraSecrets: []

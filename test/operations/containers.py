@@ -1,0 +1,133 @@
+"""Builds the image with Buildah, and runs pods from their specifications in place of a kubelet."""
+
+import base64
+import ctypes
+import json
+import os
+import pathlib
+import shutil
+import ssl
+
+from support import SMALL_JVM, http, kill, run
+
+IMAGE = "localhost/sluicemq"
+GATEWAY = "10.0.0.1"
+CLONE_NEWNET = 0x40000000
+
+
+def buildah(*arguments):
+    storage = pathlib.Path("storage").resolve()
+    return ["buildah", "--root", storage / "root", "--runroot", storage / "run", "--storage-driver", "vfs", *arguments]
+
+
+def build_image(workspace, home, debian):
+    """Builds the Dockerfile of an installation. Debian with the installation's runtime replaces the base image."""
+    if not debian.exists():
+        mirror, suite = run("apt-get", "indextargets", "--format", "$(REPO_URI) $(RELEASE)", "Label: Debian").split()[:2]
+        partial = debian.with_suffix(".new")
+        shutil.rmtree(partial, ignore_errors=True)
+        run("debootstrap", "--variant=minbase", "--include=curl", suite, partial, mirror)
+        partial.rename(debian)
+    workspace.callback(shutil.rmtree, "storage")
+    run(*buildah("from", "--name", "base", "scratch"))
+    root = run(*buildah("mount", "base")).strip()
+    run("cp", "-a", f"{debian}/.", root)
+    run("cp", "-a", home / "runtime", f"{root}/opt/java")
+    run(*buildah("commit", "--rm", "base", "localhost/base"))
+    run(*buildah("build", "--isolation", "chroot", "--format", "docker", "--pull-never", "--from", "localhost/base",
+                 "--file", home / "extras/docker/Dockerfile", "--tag", IMAGE, home))
+
+
+def enter_private_network():
+    """Disconnects this process and its future children from the machine's network, and creates a bridge for the pods."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET):
+        raise OSError(ctypes.get_errno(), "cannot create a network namespace")
+    run("ip", "-batch", "-", input=f"link set lo up\nlink add pods address 02:00:00:00:00:01 type bridge\n"
+                                   f"address add {GATEWAY}/24 dev pods\nlink set pods up\n")
+
+
+class Pod:
+    count = 0
+
+    def __init__(self, workspace, release, manifest):
+        Pod.count += 1
+        self.workspace, self.release, self.spec = workspace, release, manifest["spec"]
+        self.name, self.address = manifest["metadata"]["name"], f"10.0.0.{Pod.count + 1}"
+        self.id = f"{release.namespace}-{self.name}"
+        self.volumes = workspace.path / "storage" / self.id
+        self.processes = []
+        run("ip", "netns", "add", network := f"sluicemq-{os.getpid()}-{Pod.count}")
+        workspace.callback(run, "ip", "netns", "delete", network)
+        self.network = f"/run/netns/{network}"
+        run("ip", "link", "add", f"pod{Pod.count}", "up", "master", "pods", "type", "veth", "peer", "eth0", "netns", network)
+        run("ip", "-netns", network, "-batch", "-",
+            input=f"link set lo up\naddress add {self.address}/24 dev eth0\nlink set eth0 up\n")
+        with open("hosts", "a") as hosts:
+            print(self.address, f"{self.spec['hostname']}.{self.spec['subdomain']}.{release.namespace}.svc", file=hosts)
+        run(*buildah("from", "--pull-never", "--name", self.id, self.spec["containers"][0]["image"]))
+        # Buildah chooses at random between two mounts of one path, so the image's own volume is removed.
+        run(*buildah("config", "--volume", "/var/lib/sluicemq-", self.id))
+
+    def secret(self, name):
+        return {key: base64.b64decode(value) for key, value in self.release.get("secret", name)["data"].items()}
+
+    def update_volumes(self):
+        for volume in self.spec["volumes"]:
+            directory = self.volumes / volume["name"]
+            directory.mkdir(parents=True, exist_ok=True)
+            os.chown(directory, 0, self.spec["securityContext"]["fsGroup"])
+            directory.chmod(0o2775)
+            if "secret" in volume:
+                for key, content in self.secret(volume["secret"]["secretName"]).items():
+                    (partial := directory / ".partial").write_bytes(content)
+                    partial.chmod(volume["secret"]["defaultMode"])
+                    partial.rename(directory / key)
+
+    def value(self, variable):
+        if "value" in variable:
+            return variable["value"]
+        if variable["valueFrom"].get("fieldRef", {}).get("fieldPath") == "metadata.name":
+            return self.name
+        reference = variable["valueFrom"]["secretKeyRef"]
+        return self.secret(reference["name"])[reference["key"]].decode()
+
+    def command(self, container, *command):
+        options = ["--isolation=chroot", "--no-hosts", "--cap-drop=ALL", f"--env=JAVA_OPTS={SMALL_JVM}",
+                   "--user={runAsUser}:{runAsGroup}".format(**self.spec["securityContext"]),
+                   f"--volume={self.workspace.path}/hosts:/etc/hosts:ro"]
+        options += [f"--env={each['name']}={self.value(each)}" for each in container["env"]]
+        options += [f"--volume={self.volumes / each['name']}:{each['mountPath']}:{'ro' if each.get('readOnly') else 'rw'}"
+                    for each in container["volumeMounts"]]
+        # The end of a PID namespace kills all processes of the container.
+        return ["nsenter", f"--net={self.network}", "unshare", "--pid", "--kill-child", "--mount-proc",
+                *buildah("run", *options, self.id, "--", *command)]
+
+    def start(self):
+        self.update_volumes()
+        image = json.loads(run(*buildah("inspect", self.id)))["Docker"]["config"]
+        self.processes = [
+            self.workspace.start(f"{self.id}-{each['name']}",
+                                 *self.command(each, *each.get("command", image["Entrypoint"] + image["Cmd"])))
+            for each in self.spec["containers"]]
+
+    def kill(self):
+        for process in self.processes:
+            kill(process)
+
+    def lose_volume(self):
+        (self.volumes / "data").rename(self.volumes / "lost")
+
+    def execute(self, *command):
+        return run(*self.command(self.spec["containers"][0], *command))
+
+    def url(self, probe="readinessProbe"):
+        container = self.spec["containers"][0]
+        request = container[probe]["httpGet"]
+        port = next(each["containerPort"] for each in container["ports"] if each["name"] == request["port"])
+        return f"{request['scheme'].lower()}://{self.address}:{port}"
+
+    def probe(self, name):
+        if any(process.poll() is not None for process in self.processes):
+            raise SystemExit(f"FAILED: a container of {self.id} has exited; see its log")
+        # Like a kubelet, this does not verify the certificate.
+        return http(self.url(name) + self.spec["containers"][0][name]["httpGet"]["path"], tls=ssl._create_unverified_context())
