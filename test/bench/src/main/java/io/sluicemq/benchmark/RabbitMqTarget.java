@@ -87,7 +87,7 @@ final class RabbitMqTarget implements IsolationTarget {
                 "total_memory_available_override_value = " + ((long) MEMORY_MEBIBYTES << 20) + "\n");
     }
 
-    private Instance start(ProcessSandbox sandbox, boolean tls, String settings)
+    Instance start(ProcessSandbox sandbox, boolean tls, String settings)
             throws BenchmarkTargetException, InterruptedException {
         // A port mapper that a node started itself would outlive the node.
         int mapperPort = ProcessSandbox.freePort();
