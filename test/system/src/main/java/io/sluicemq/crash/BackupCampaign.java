@@ -63,6 +63,7 @@ public final class BackupCampaign implements Callable<Integer> {
             // The few long-lived messages make every segment sparse, so compaction never stops.
             List<LoadedQueue> queues = List.of(new LoadedQueue("fast", 10, 100), new LoadedQueue("slow", 1, 100));
             broker.declare("fast", "slow");
+            StreamLedger stream = new StreamLedger();
             RotatingBacklog backlog = new RotatingBacklog();
             RotatingBacklog.fill(broker.connection);
             while (Files.exists(data.resolve("log/0000000000000000.log"))) {
@@ -73,6 +74,7 @@ public final class BackupCampaign implements Callable<Integer> {
                 for (int batches = random.nextInt(10); batches > 0; batches--) {
                     load(broker, queues, random);
                 }
+                stream.exchange(broker.connection, random, () -> false);
                 Path target = dir.resolve("backup-" + i);
                 List<Long> confirmed = queues.stream().map(queue -> queue.confirmed).toList();
                 Future<StorageToolResult> backup = executor.submit(() -> StorageToolResult.backup(data, target));
@@ -82,7 +84,7 @@ public final class BackupCampaign implements Callable<Integer> {
                 }
                 if (backup.get().exitCode() == 0) {
                     countActivity(data, target);
-                    check(target, queues, confirmed);
+                    check(target, queues, confirmed, stream.copy());
                 } else {
                     findings.fault(backup.get().output());
                 }
@@ -136,12 +138,14 @@ public final class BackupCampaign implements Callable<Integer> {
         }
     }
 
-    private void check(Path target, List<LoadedQueue> queues, List<Long> confirmed) throws Exception {
+    private void check(Path target, List<LoadedQueue> queues, List<Long> confirmed, StreamLedger stream)
+            throws Exception {
         try (InProcessBroker restored = new InProcessBroker(target)) {
             if (restored.broker.counters().get(Counter.INDEX_BLOCKS) > 0) {
                 findings.count("backups with index blocks");
             }
             RotatingBacklog.verifyCopy(restored.connection);
+            stream.exchange(restored.connection, new Random(seed), () -> false);
             if (restored.broker.users().find("ann").isEmpty()) {
                 findings.fault(target + " has no users");
             }

@@ -95,6 +95,7 @@ public final class CrashCampaign implements Callable<Integer> {
     private final DurabilityChecker ledger = new DurabilityChecker(findings);
     private final TopologyChangeClient topology = new TopologyChangeClient(findings);
     private final RotatingBacklog backlog = new RotatingBacklog();
+    private final StreamLedger stream = new StreamLedger();
     private List<CrashLoadClient> clients = List.of();
     private long endedAt;
     private boolean endedGracefully;
@@ -127,6 +128,7 @@ public final class CrashCampaign implements Callable<Integer> {
                 new TransactedMover(5, "spread-2", backlogLimit, ledger, findings),
                 new TransactedMover(6, "moved-1", backlogLimit, ledger, findings),
                 backlog,
+                stream, stream, // two connections, so that the orders of the stream and the journal differ
                 topology);
     }
 
@@ -248,6 +250,8 @@ public final class CrashCampaign implements Callable<Integer> {
             topology.audit(connection);
             if (round > rounds) {
                 backlog.rotate(connection, RotatingBacklog.LENGTH);
+                stream.exchange(connection, new Random(round), () -> false);
+                findings.count("stream offsets verified", stream.offsets());
             }
         }
         out.printf("restart %d: ready in %,d ms%n", round - 1, broker.startMillis());

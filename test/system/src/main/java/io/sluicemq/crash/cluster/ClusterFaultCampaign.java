@@ -2,6 +2,7 @@ package io.sluicemq.crash.cluster;
 
 import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.RotatingBacklog;
+import io.sluicemq.crash.StreamLedger;
 import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
@@ -15,6 +16,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -144,6 +147,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         var injector = new ClusterFaultInjector(cluster, workload, random, Duration.ofMillis(electionMillis), out);
         List<ClusterFault> pending = new ArrayList<>();
         var backlog = new RotatingBacklog();
+        var stream = new StreamLedger();
         cluster.await("the backlog is filled", () -> {
             try (var connection = CrashLoadClient.connect(cluster.port("a"))) {
                 RotatingBacklog.fill(connection);
@@ -162,11 +166,19 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             ClusterFault fault = pending.remove(random.nextInt(pending.size()));
             String leader = cluster.awaitHealthy();
             out.printf("%tT round %d: %s, leader %s%n", System.currentTimeMillis(), round, fault, leader);
-            injector.inject(fault, leader);
+            try (AutoCloseable _ = loadStream(cluster.port(leader), stream, new Random(seed + round))) {
+                injector.inject(fault, leader);
+            }
             long ended = System.nanoTime();
             String last = workload.awaitProgress();
             out.printf("  all clients resumed within %.1f s, last the %s%n", (System.nanoTime() - ended) / 1e9, last);
             rotate(cluster, backlog, round == count ? RotatingBacklog.LENGTH : 1);
+            cluster.await("the stream is intact", () -> {
+                try (var connection = CrashLoadClient.connect(cluster.port("a"))) {
+                    stream.exchange(connection, new Random(stream.offsets()), () -> false);
+                    return true;
+                }
+            });
             if (round % ROUNDS_PER_AUDIT == 0 || round == count) {
                 String auditor = cluster.awaitHealthy();
                 long confirmed = workload.audit(auditor);
@@ -175,6 +187,25 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
                 workload.resume();
             }
         }
+    }
+
+    /** Writes and reads the stream until the result is closed or the connection fails. The ledger keeps a violation. */
+    private AutoCloseable loadStream(int port, StreamLedger stream, Random random) throws InterruptedException {
+        var running = new AtomicBoolean(true);
+        var started = new CountDownLatch(1);
+        Thread.ofPlatform().daemon().name("stream").start(() -> {
+            try (var connection = CrashLoadClient.connect(port)) {
+                stream.exchange(connection, random, () -> {
+                    started.countDown();
+                    return running.get();
+                });
+            } catch (Exception e) {
+                out.println("  the fault interrupted the stream at offset " + stream.offsets());
+                started.countDown();
+            }
+        });
+        started.await();
+        return () -> running.set(false);
     }
 
     /** A violation persists, so it ends the attempts with a timeout that names it. */
