@@ -1,5 +1,7 @@
 package io.sluicemq.api.admin;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * A snapshot of a consumer.
  *
@@ -7,6 +9,7 @@ package io.sluicemq.api.admin;
  * @param userId distinguishes equal user names of different identity providers
  * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
  * @param credit the credit mode: {@code none}, {@code shared} or {@code limit}
+ * @param stream null unless the consumer reads a stream
  * @param settledMessages the total since the consumer was created
  * @param slowMillis the time since it became slow; negative if it is not slow or no rule applies
  */
@@ -24,6 +27,7 @@ public record ConsumerView(
         int priority,
         int prefetch,
         String credit,
+        StreamView.@Nullable Position stream,
         long unsettledMessages,
         long settledMessages,
         long slowMillis) {}

@@ -64,7 +64,7 @@ final class AdminViewMapper {
         long deferred = tickets.isEmpty() ? 0 : BlockedProducerGate.deferredMessages(tickets);
         int blocked = tickets.isEmpty() ? 0 : (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count();
         return new QueueView(
-                info, stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),
+                info, queue.gauges().stream(), stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),
                 stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(),
                 deferral ? 0 : stats.pendingDeadLetters(),
                 deferral ? stats.pendingDeadLetters() : deferred,
@@ -95,7 +95,8 @@ final class AdminViewMapper {
                 queue.virtualHost(), queue.name(), sample.connection(), sample.client(), user,
                 userIdOf(consumer.client()), spec.tag(), spec.settled(),
                 spec.browseOnly(), spec.exclusive(), spec.priority(), spec.prefetch(),
-                spec.credit().name().toLowerCase(Locale.ROOT), sample.unsettledMessages(), sample.settledMessages(),
+                spec.credit().name().toLowerCase(Locale.ROOT), sample.stream(), sample.unsettledMessages(),
+                sample.settledMessages(),
                 sample.slowMillis());
     }
 

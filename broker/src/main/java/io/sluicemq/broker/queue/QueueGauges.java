@@ -1,12 +1,17 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
+import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.queue.stream.StreamMessages;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The current numbers and sizes of a queue's messages. Call on the queue's loop. */
@@ -21,7 +26,7 @@ public final class QueueGauges {
      */
     public record ConsumerSample(
             Object identity, String connection, String client, String tag, int unsettledMessages, long settledMessages,
-            @Nullable ConsumerLag lag, long slowMillis) {}
+            StreamView.@Nullable Position stream, @Nullable ConsumerLag lag, long slowMillis) {}
 
     private final QueueCoordinator queue;
     private int ageSamples;
@@ -158,8 +163,28 @@ public final class QueueGauges {
     private ConsumerSample sample(QueueConsumer consumer) {
         return new ConsumerSample(
                 consumer, consumer.client().toString(), consumer.client().label(), consumer.spec().tag(),
-                consumer.unsettled(), consumer.settledMessages(), queue.slowConsumers.currentLag(consumer),
+                consumer.unsettled(), consumer.settledMessages(),
+                queue.stream == null ? null : positionOf(consumer, queue.stream),
+                queue.slowConsumers.currentLag(consumer),
                 queue.slowConsumers.slowMillis(consumer));
+    }
+
+    private static StreamView.Position positionOf(QueueConsumer consumer, StreamMessages stream) {
+        long offset = Math.max(consumer.cursor().next(0), stream.firstOffset());
+        return new StreamView.Position(offset, Math.max(0, stream.nextOffset() - offset));
+    }
+
+    /** Returns null unless the queue is a stream. Visits every consumer. */
+    public @Nullable StreamView stream() {
+        if (!(queue.stream instanceof StreamMessages stream)) {
+            return null;
+        }
+        Map<String, Long> lags = queue.consumers.all().stream()
+                .sorted(Comparator.comparingLong(each -> each.cursor().next(0)))
+                .limit(StreamView.MAX_CONSUMERS)
+                .collect(
+                        Collectors.toMap(each -> each.spec().tag(), each -> positionOf(each, stream).lag(), Math::max));
+        return new StreamView(stream.firstOffset(), stream.nextOffset(), queue.dispatcher.missedMessages(), lags);
     }
 
     public int slowConsumers() {

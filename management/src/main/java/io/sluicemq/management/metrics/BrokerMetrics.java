@@ -14,6 +14,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
+import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.Bound;
@@ -349,6 +350,10 @@ final class BrokerMetrics {
                         perQueue(QueueView::consumers)).by(QUEUE_LABELS),
                 gauge("sluicemq_queue_producers_blocked", "Producers blocked on the queue.",
                         perQueue(QueueView::blockedProducers)).by(QUEUE_LABELS),
+                gauge("sluicemq_stream_consumer_lag_messages",
+                        "Messages between a stream's consumer and the end, for the 100 consumers of each stream that lag most."
+                                + " For `(others)`, the maximum.",
+                        BrokerMetrics::lags).by("virtual_host", "queue", "consumer"),
                 gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.",
                         perQueue(queue -> queue.paused() ? 1 : 0)).by(QUEUE_LABELS),
                 counter("sluicemq_queue_published_total", "Messages added to the queue.",
@@ -385,6 +390,17 @@ final class BrokerMetrics {
                 points.add(others.applyAsDouble(data), "", OTHERS);
             }
         };
+    }
+
+    private static void lags(MetricsScrapeData data, MetricSampleBuilder points) {
+        for (QueueView queue : selectedQueues(data)) {
+            if (queue.stream() instanceof StreamView stream) {
+                stream.lagByConsumer()
+                        .forEach((tag, lag) -> points.add(lag, queue.descriptor().virtualHost(), queue.name(), tag));
+            }
+        }
+        otherQueues(data).flatMap(each -> Stream.ofNullable(each.stream()))
+                .mapToLong(StreamView::maxLag).max().ifPresent(lag -> points.add(lag, "", OTHERS, ""));
     }
 
     /** A negative duration has no sample. */

@@ -75,6 +75,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
             .key("prefetch_count", ConsumerView::prefetch)
             .key("messages_unacknowledged", ConsumerView::unsettledMessages)
             .key("acknowledged", ConsumerView::settledMessages)
+            .key("offset_lag", consumer -> consumer.stream() == null ? -1 : consumer.stream().lag())
             .key("slow_ms", ConsumerView::slowMillis);
 
     public List<HttpRoute> routes() {
@@ -290,6 +291,8 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("credit", consumer.credit())
                 .put("messages_unacknowledged", consumer.unsettledMessages())
                 .put("acknowledged", consumer.settledMessages())
+                .put("offset", consumer.stream() == null ? null : (Long) consumer.stream().offset())
+                .put("offset_lag", consumer.stream() == null ? null : (Long) consumer.stream().lag())
                 .put("slow", consumer.slowMillis() >= 0)
                 .put("slow_ms", consumer.slowMillis() < 0 ? null : (Long) consumer.slowMillis());
     }

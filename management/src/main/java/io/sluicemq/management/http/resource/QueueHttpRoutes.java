@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
@@ -162,6 +163,7 @@ public final class QueueHttpRoutes {
                 .column("name", QueueView::name)
                 .column("vhost", queue -> queue.descriptor().virtualHost())
                 .column("type", queue -> queue.descriptor().spec().type())
+                .column("stream", QueueHttpRoutes::offsets)
                 .column("node", _ -> server.nodeName())
                 .column("durable", queue -> queue.descriptor().spec().durable())
                 .column("auto_delete", queue -> queue.descriptor().spec().autoDelete())
@@ -215,6 +217,13 @@ public final class QueueHttpRoutes {
         row.put("policy", policies.policy())
                 .put("operator_policy", policies.operatorPolicy())
                 .set("effective_policy_definition", ApiJson.map(policies.definition()));
+    }
+
+    private static @Nullable ObjectNode offsets(QueueView queue) {
+        return queue.stream() instanceof StreamView stream
+                ? ApiJson.object().put("first_offset", stream.firstOffset()).put("next_offset", stream.nextOffset())
+                        .put("max_lag", stream.maxLag()).put("missed_messages", stream.missedMessages())
+                : null;
     }
 
     private static ObjectNode removedMessages(QueueView queue) {

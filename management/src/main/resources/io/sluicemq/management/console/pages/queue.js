@@ -46,15 +46,16 @@ export const queue = {
         const rates = info.message_stats;
         return [
             title(info.subscription ? h('span', {class: 'name'}, capitalized(info.subscription))
-                : ['Queue ', h('span', {class: 'name'}, info.name)], health(info)),
+                : [info.stream ? 'Stream ' : 'Queue ', h('span', {class: 'name'}, info.name)], health(info)),
             actions(info, subscription, context),
             problemAdvice(info),
             incidentPanels({backlogs}),
             linksPanel({links}),
             blocking.length > 0 && panel('Blocked producers', blocking.map(explainBlocking)),
             h('ul', {class: 'tiles'},
-                tile('Ready', f.short(info.messages_ready), f.bytes(info.message_bytes_ready)),
-                tile('Unacknowledged', f.short(info.messages_unacknowledged), f.bytes(info.message_bytes_unacknowledged)),
+                tile(info.stream ? 'Stored' : 'Ready', f.short(info.messages_ready), f.bytes(info.message_bytes_ready)),
+                info.stream ? tile('Largest lag', f.short(info.stream.max_lag), f.plural(info.stream.missed_messages, 'message') + ' missed')
+                    : tile('Unacknowledged', f.short(info.messages_unacknowledged), f.bytes(info.message_bytes_unacknowledged)),
                 tile('In', f.rate(rates.publish_details.rate), f.short(rates.publish) + ' enqueued total'),
                 tile('Out', f.rate(rates.deliver_get_details.rate), f.short(rates.deliver_get) + ' total'),
                 tile('Acknowledged', f.rate(rates.ack_details.rate), f.short(rates.ack) + ' total'),
@@ -77,6 +78,8 @@ export const queue = {
                 ]), limitsButton(info.name, settings, context)),
                 panel('Details', detailList([
                     ['Virtual host', info.vhost],
+                    info.stream && ['First offset', f.count(info.stream.first_offset)],
+                    info.stream && ['Next offset', f.count(info.stream.next_offset)],
                     ['Enqueued', f.count(info.enqueued_messages)],
                     ['Removed', Object.entries(info.removed_messages).map(([reason, count]) => f.count(count) + ' ' + reason).join(', ') || '0'],
                     info.subscription && ['Queue', info.name],
@@ -109,6 +112,10 @@ export const queue = {
                     {name: 'Unacked', number: true, cell: each => f.count(each.messages_unacknowledged)
                         + (each.prefetch_count ? ' of ' + f.count(each.prefetch_count) : '')},
                     {name: 'Acked or returned', number: true, cell: each => f.count(each.acknowledged)},
+                    ...info.stream ? [
+                        {name: 'Offset', number: true, cell: each => f.count(each.offset)},
+                        {name: 'Lag', number: true, cell: each => f.count(each.offset_lag)},
+                    ] : [],
                 ],
             })),
             settingsPanel(info.name, settings, context),
@@ -158,9 +165,9 @@ function actions(info, subscription, context) {
     return h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, links,
         h('a', {class: 'button', href: link('messages', info.vhost, info.name)}, 'Browse messages'),
         action('publish', 'Publish…'),
-        h('button', {type: 'button', onclick: () => showGetDialog(info, context)}, 'Get messages…'),
+        !info.stream && h('button', {type: 'button', onclick: () => showGetDialog(info, context)}, 'Get messages…'),
         action('pause', info.paused ? 'Resume…' : 'Pause…'),
-        action('purge', 'Purge…', true),
+        !info.stream && action('purge', 'Purge…', true),
         info.subscription && subscription?.consumers === 0 ? deleteSubscriptionButton(subscription, context, '#/subscriptions')
             : action('delete', 'Delete…', true));
 }

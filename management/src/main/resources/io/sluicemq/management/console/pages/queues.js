@@ -23,7 +23,7 @@ function addDialog(context) {
             {name: 'name', label: 'Name', required: true},
             hostField(context),
             {name: 'durable', label: 'Durability', options: [['true', 'durable: survives a restart'], ['false', 'transient']]},
-            {name: 'arguments', label: 'Arguments', rows: 3, hint: 'Optional; one name=value per line, such as x-message-ttl=60000.'},
+            {name: 'arguments', label: 'Arguments', rows: 3, hint: 'Optional; one name=value per line, such as x-message-ttl=60000 or x-queue-type=stream.'},
         ],
         action: async ({name, vhost, durable, arguments: text}) => {
             await api.put(api.path('queues', vhost, checkName(name)), {durable: durable === 'true', arguments: parseArguments(text)});

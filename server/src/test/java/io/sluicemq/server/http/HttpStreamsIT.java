@@ -1,0 +1,77 @@
+package io.sluicemq.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.server.SluiceMQ;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+
+/** Streams as an operator sees them. */
+@Tag("full")
+class HttpStreamsIT {
+    private static final String STREAM = "/api/queues/%2F/s";
+
+    @Test
+    void shouldShowOffsetsAndLagAndApplyAPolicy(@TempDir Path directory) throws Exception {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).httpPort(0).data(directory).start();
+                HttpTestClient admin = new HttpTestClient(broker).as("guest", "guest");
+                Connection connection = connect(broker)) {
+            assertThat(admin.get("/api/overview").json().path("disable_stats").isBoolean()).isTrue();
+            assertThat(admin.get("/api/feature-flags").json().findValuesAsString("name")).contains("stream_queue");
+            assertThat(admin.put(STREAM, "{\"type\":\"stream\"}").status()).isEqualTo(201);
+            publishTenAndReadThree(connection.createChannel());
+
+            JsonNode queue = admin.get(STREAM).json();
+            assertThat(queue.path("stream")).map(JsonNode::asLong).containsExactly(0L, 10L, 7L, 0L);
+            assertThat(queue.at("/consumer_details/0/offset").asLong()).isEqualTo(3);
+            assertThat(queue.at("/consumer_details/0/offset_lag").asLong()).isEqualTo(7);
+            assertThat(admin.get("/metrics").http().body())
+                    .contains(
+                            "sluicemq_stream_consumer_lag_messages{consumer=\"reader\",queue=\"s\",virtual_host=\"/\"} 7");
+            assertThat(admin.delete(STREAM + "/contents").reason()).contains("does not support purging");
+            assertThat(admin.post(STREAM + "/browse", "{\"count\":20}").json()).hasSize(10);
+            assertThat(admin.post(STREAM + "/delete", "{\"wait\":20}").http().body())
+                    .contains("does not support moving or deleting");
+
+            admin.put("/api/policies/%2F/size",
+                    "{\"pattern\":\"s\",\"apply-to\":\"streams\",\"definition\":{\"max-length-bytes\":250}}");
+            awaitFirstOffset(admin, 8);
+            admin.put("/api/policies/%2F/size", "{\"pattern\":\"s\",\"definition\":{\"max-age\":\"1s\"}}");
+            awaitFirstOffset(admin, 10);
+        }
+    }
+
+    private static Connection connect(SluiceMQ broker) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(broker.amqpUri());
+        factory.setHandshakeTimeout(120_000);
+        return factory.newConnection();
+    }
+
+    private static void publishTenAndReadThree(Channel channel) throws Exception {
+        CountDownLatch received = new CountDownLatch(3);
+        channel.basicQos(3);
+        channel.basicConsume("s", false, "reader", (_, _) -> received.countDown(), _ -> {});
+        channel.confirmSelect();
+        for (int i = 0; i < 10; i++) {
+            channel.basicPublish("", "s", null, new byte[100]);
+        }
+        channel.waitForConfirmsOrDie();
+        assertThat(received.await(1, TimeUnit.MINUTES)).isTrue();
+    }
+
+    private static void awaitFirstOffset(HttpTestClient admin, long offset) {
+        await().atMost(Duration.ofMinutes(1)).untilAsserted(
+                () -> assertThat(admin.get(STREAM).json().at("/stream/first_offset").asLong()).isEqualTo(offset));
+    }
+}
