@@ -1,10 +1,15 @@
 package io.sluicemq.broker.recovery;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.RecoveredBlocks;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.JournalSalvage;
 import java.io.IOException;
@@ -31,11 +36,26 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
         final List<CommitRecord.Publish> restored = new ArrayList<>();
         /** The transactional messages for which the journal has no commit. */
         final List<CommitRecord.Publish> inDoubt = new ArrayList<>();
+        /** The entries that a stream's intact records of offsets have in the range of the block, by position. */
+        private final Map<Long, IndexEntry> offsets = new HashMap<>();
+
         private long removedLater;
 
         private Rebuild(RecoveredQueue queue, RecoveredBlocks.LostBlock lost) {
             this.queue = queue;
             this.lost = lost;
+        }
+
+        /** Returns whether the offsets of all restored messages are known. Compaction deletes the records that state them. */
+        boolean keepsOffsets() {
+            return restored.stream().allMatch(each -> offsets.containsKey(each.position()));
+        }
+
+        List<IndexEntry> entries() {
+            return keepsOffsets()
+                    ? restored.stream().map(each -> requireNonNull(offsets.get(each.position())))
+                            .sorted(Comparator.comparingLong(IndexEntry::sequence)).toList()
+                    : restored.stream().map(queue.messages()::rebuildEntry).toList();
         }
 
         long missing() {
@@ -92,9 +112,29 @@ final class IndexRebuilder implements JournalReplayVisitor, CommitRecord.Visitor
             switch (type) {
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, this);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, this);
+                case JournalRecordType.STREAM_OFFSETS ->
+                    onOffsets(payload.getLong(), BlockContents.decode(payload, 0).entries());
                 default -> moved(position, position, type, payload);
             }
         });
+    }
+
+    /** An offset tells which block had the message, and proves that it was committed. */
+    private void onOffsets(long queueId, List<IndexEntry> entries) {
+        if (!(byQueue.get(queueId) instanceof QueueSearch search)) {
+            return;
+        }
+        for (Rebuild rebuild : search.rebuilds) {
+            IndexBlock block = rebuild.lost.block();
+            for (IndexEntry each : entries) {
+                if (rebuild.lost.level() != IndexSection.SCHEDULED && block.firstSequence() <= each.sequence()
+                        && each.sequence() <= block.lastSequence()) {
+                    rebuild.offsets.put(each.position(), each);
+                    search.candidates.computeIfPresent(each.position(),
+                            (_, known) -> new Candidate(rebuild, known.order, known.publish, true));
+                }
+            }
+        }
     }
 
     @Override

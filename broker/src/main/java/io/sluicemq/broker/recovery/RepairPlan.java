@@ -104,7 +104,11 @@ public final class RepairPlan {
             IndexBlock block = each.lost.block();
             new IndexSection(queue.id(), each.lost.level(), 0, block.position(),
                     new BlockContents(List.of(), List.of()))
-                    .encodeWith(each.restored.stream().map(queue.messages()::rebuildEntry).toList(), chunks::add);
+                    .encodeWith(each.entries(), chunks::add);
+            if (queue.spec().isStream() && each.lost.level() != IndexSection.SCHEDULED && !each.keepsOffsets()) {
+                findings.add("RENUMBERED the offsets " + block.firstSequence() + " to " + block.lastSequence() + " of "
+                        + nameOf(queue) + " in the order of the journal");
+            }
             rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>())
                     .add(new RebuiltBlock(block, each.restored.size(), each.missing()));
             if (!each.inDoubt.isEmpty()) {

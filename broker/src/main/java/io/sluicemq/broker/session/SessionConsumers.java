@@ -111,7 +111,9 @@ public final class SessionConsumers implements ConsumerOperations {
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
             consumer.acknowledgeCopies(budget.share());
         }
-        consumer.stream = stream;
+        if (stream != null) {
+ consumer.readStream(stream);
+ }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);
         consumers.add(handle);

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
@@ -121,6 +122,20 @@ class DiskShareTest {
         assertServed("bystander");
         assertThat(new TestCreditLink(connect("late"), "", "q").asks(5, 100)).isZero();
         assertResumesAfterPurging("q");
+    }
+
+    @Test
+    void shouldBlockOnlyTheProducersOfAStreamUntilRetentionFreesItsShare() {
+        start(SETUP);
+        greedy.declaresDurable("s", Map.of("x-queue-type", "stream", "x-max-age", "1h"));
+
+        assertThreeQuarters(fill(_ -> TestBroker.message("", "s", BODY)));
+        assertServed("greedy");
+        assertThat(blocked.done).isFalse();
+        broker.loops.passTime(TimeUnit.HOURS.toNanos(1));
+        broker.advanceMillis(2_000);
+
+        blocked.result();
     }
 
     @Test

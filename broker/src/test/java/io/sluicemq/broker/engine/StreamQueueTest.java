@@ -9,21 +9,28 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.recovery.RepairPlan;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
+import io.sluicemq.store.JournalSalvage;
+import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -115,7 +122,7 @@ class StreamQueueTest {
         assertRange(read("last"), 999, 1000);
         assertThat(broker.counters().get(Counter.INDEX_BLOCK_WRITES)).isEqualTo(writes);
 
-        List<TestConsumer> atEnd = List.of(read("next"), read(5000), read(time.plusSeconds(3600)));
+        List<TestConsumer> atEnd = List.of(read("next"), read(1000), read(time.plusSeconds(3600)));
         fill(1000, 1002);
         atEnd.forEach(each -> assertRange(each, 1000, 1002));
     }
@@ -292,6 +299,44 @@ class StreamQueueTest {
         assertThat(entries(consumer)).isEqualTo(
                 IntStream.range(0, 100).filter(i -> i != block.firstSequence()).mapToObj(i -> i + "=" + i).toList());
         assertThat(broker.counters().get(Counter.QUARANTINED)).isOne();
+    }
+
+    @Test
+    void shouldKeepOffsetsWhenARepairRebuildsABlockThatHasLostAMessage(@TempDir Path directory) throws IOException {
+        start(Map.of());
+        fill(0, 100);
+        IndexBlock block = broker.queue("s").persistence().storedIndexes().getFirst().references().getFirst();
+        broker.checkpoint();
+        broker.store.close();
+        flipByteOfRecord(block.position());
+        flipByteOfRecord(block.minPosition());
+
+        repairIn(directory);
+        use(broker.crashAndReopen());
+        fill(100, 101);
+
+        assertThat(entries(read("first"))).isEqualTo(
+                IntStream.range(0, 101).filter(i -> i != block.firstSequence()).mapToObj(i -> i + "=" + i).toList());
+    }
+
+    /** Repair works on real files, so the journal is copied there and back. */
+    private void repairIn(Path directory) throws IOException {
+        Path journal = Files.createDirectory(directory.resolve("log"));
+        for (Disk.Entry each : broker.disk.list()) {
+            Files.write(journal.resolve(each.name()), broker.disk.content(each.name()));
+            broker.disk.delete(each.name());
+        }
+        JournalSalvage salvage = JournalSalvage.scan(journal);
+        salvage.rewrite(RepairPlan.of(salvage, null).chunks(), Files.createDirectory(directory.resolve("originals")));
+        try (Stream<Path> files = Files.list(journal)) {
+            for (Path each : files.toList()) {
+                try (DiskFile file = broker.disk.create(each.getFileName().toString())) {
+                    file.write(ByteBuffer.wrap(Files.readAllBytes(each)), 0);
+                    file.sync();
+                }
+            }
+        }
+        broker.disk.syncDirectory();
     }
 
     private void flipByteOfRecord(long position) throws IOException {

@@ -26,7 +26,7 @@ class MessageRemovalRulesTest {
         assertThat(usersOf("broker.queue.pending.DequeueHandler", "countRemoved"))
                 .containsOnly("DequeueHandler.remove", "QueueCoordinator.purge");
         assertThat(usersOf("broker.queue.pending.RateMeter", "countAcknowledged"))
-                .containsOnly("DequeueHandler.remove");
+                .containsOnly("DequeueHandler.remove", "Dispatcher.settleInStream");
     }
 
     @Test
@@ -56,7 +56,7 @@ class MessageRemovalRulesTest {
                 "CoreConsumers.acknowledge", "CoreTransaction.commit", "OpenWireConsumer.acknowledge",
                 "OpenWireTransactions.acknowledge", "StompSubscriptions.outcomeOf", "DeliveryTracker.onAck",
                 "ServerResumableSession.put", "XaParticipant.acknowledge", "XaParticipant.complete",
-                "RouteSender.onOutcome", "OutboundStream.settleInDoubt", "GetOperation.settle");
+                "RouteSender.onOutcome", "OutboundStream.settleInDoubt", "GetOperation.settle", "Dispatcher.settleInStream");
     }
 
     /** Add a method here only if it has written the message to the client. */

@@ -31,7 +31,7 @@ public final class RecoveredBlocks {
 
         void onLoaded(int level, List<IndexEntry> entries);
 
-        /** Receives the entries that replace a corrupt block. They have no sequence numbers. */
+        /** Receives the entries that replace a corrupt block. Only those of a stream can have sequence numbers. */
         void onRebuilt(int level, IndexBlock block, List<IndexEntry> entries);
     }
 

@@ -316,7 +316,9 @@ public final class RecoveredMessages {
 
             @Override
             public void onRebuilt(int level, IndexBlock block, List<IndexEntry> entries) {
-                onLoaded(level, level == IndexSection.SCHEDULED ? entries : number(entries, block, open(level)));
+                boolean hasOffsets = entries.stream().allMatch(each -> each.sequence() != ScheduledMessage.UNNUMBERED);
+                onLoaded(level,
+                        level == IndexSection.SCHEDULED || hasOffsets ? entries : number(entries, block, open(level)));
             }
         }, live);
     }

@@ -57,7 +57,8 @@ final class ConsumerMemoryTracker {
         if (consumer.hasEnded()) {
             return;
         }
-        if (queue.memory.isLow()) {
+        // Stalled readers must not use up the memory that the producers of their stream need.
+        if (queue.memory.isLow() || (consumer.stream != null && queue.memory.isTight())) {
             consumer.shrinkWindow();
         }
         if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {

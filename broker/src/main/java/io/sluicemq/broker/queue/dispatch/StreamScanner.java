@@ -61,14 +61,16 @@ final class StreamScanner {
     void add(QueueConsumer consumer) {
         long offset = switch (requireNonNull(consumer.stream).start()) {
             case StreamSubscription.Start.AtOffset start -> start.offset();
+            case StreamSubscription.Start.AtNext _ -> stream.nextOffset();
             case StreamSubscription.Start.AtLast _ -> stream.nextOffset() - 1;
-            case StreamSubscription.Start.AtTime start when stream.endsBefore(start.epochMillis()) -> Long.MAX_VALUE;
+            case StreamSubscription.Start.AtTime start when stream.endsBefore(start.epochMillis()) ->
+                stream.nextOffset();
             case StreamSubscription.Start.AtTime start -> {
                 consumer.cursor().seekMillis = start.epochMillis();
                 yield 0;
             }
         };
-        consumer.cursor().advanceTo(0, Math.clamp(offset, stream.firstOffset(), stream.nextOffset()));
+        consumer.cursor().advanceTo(0, Math.max(offset, stream.firstOffset()));
     }
 
     void remove(QueueConsumer consumer) {
@@ -107,7 +109,7 @@ final class StreamScanner {
             if (pager.mayScan() && dispatcher.canTake(first)) {
                 ConsumerCursor cursor = first.cursor();
                 stream.read(cursor.next(0), cursor.seekMillis, batchSize(first),
-                        Math.min(pager.scanBytes(), first.windowLimitBytes() - first.unwrittenBytes()),
+                        batchBytes(first),
                         batch -> onRead(first, batch));
                 return;
             }
@@ -115,6 +117,11 @@ final class StreamScanner {
             first.returnUnusedCredit(queue.loop());
         }
         reading = false;
+    }
+
+    private long batchBytes(QueueConsumer consumer) {
+        long window = queue.memory.isTight() ? QueueConsumer.LOW_MEMORY_WINDOW_BYTES : consumer.windowLimitBytes();
+        return Math.min(pager.scanBytes(), window - consumer.unwrittenBytes());
     }
 
     private static int batchSize(QueueConsumer consumer) {

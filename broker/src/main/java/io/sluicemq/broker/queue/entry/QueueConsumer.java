@@ -131,7 +131,7 @@ public final class QueueConsumer {
 
     /** Null unless it acknowledges the messages of a non-destructive queue. */
     public @Nullable UnsettledCopies copies;
-    /** Null unless it reads a stream. Set before it subscribes. */
+    /** Null unless it reads a stream. */
     public @Nullable StreamSubscription stream;
 
     /** Null unless its address limits the prefetch. */
@@ -180,7 +180,12 @@ public final class QueueConsumer {
         copies = new UnsettledCopies(connectionMemory);
     }
 
-    /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
+    /** Makes it the consumer of a stream. Call before it subscribes. */
+ public void readStream(StreamSubscription subscription) {
+ stream = subscription;
+ }
+
+ /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
     public void holdDeliveries(Loop queueLoop, Consumer<Runnable> whenDurable) {
         held = new HeldDeliveries(queueLoop, whenDurable);
         windowBytes = REPLICATED_WINDOW_BYTES;

@@ -25,10 +25,12 @@ import org.jspecify.annotations.Nullable;
 public record StreamSubscription(Start start, Set<String> filterValues, boolean matchesUnfiltered) {
     /** Selects the first message. */
     public sealed interface Start {
-        /** An offset outside the stream stands for the nearer end. */
+        /** The first message with at least this offset, which may not exist yet. */
         record AtOffset(long offset) implements Start {}
 
         record AtLast() implements Start {}
+
+        record AtNext() implements Start {}
 
         /** The first message that was appended at or after this time. */
         record AtTime(long epochMillis) implements Start {}
@@ -70,7 +72,7 @@ public record StreamSubscription(Start start, Set<String> filterValues, boolean 
         return switch (text) {
             case "first" -> new Start.AtOffset(0);
             case "last" -> new Start.AtLast();
-            case "next" -> new Start.AtOffset(Long.MAX_VALUE);
+            case "next" -> new Start.AtNext();
             default -> ageMillis == QueueOptions.NONE ? null : new Start.AtTime(nowMillis - ageMillis);
         };
     }

@@ -155,7 +155,8 @@ public final class StreamMessages {
     public void read(long fromOffset, long fromMillis, int maxMessages, long maxBytes, Consumer<StreamBatch> listener) {
         long millis = fromMillis == ANY_TIME ? Long.MIN_VALUE : queue.clock().fromWall(fromMillis);
         long from = Math.max(fromOffset, firstOffset());
-        seeker.seek(index(), new IndexSeeker.Request(from, millis, maxMessages, maxBytes), found -> {
+        int count = Math.clamp(readableEnd - from, 1, maxMessages);
+        seeker.seek(index(), new IndexSeeker.Request(from, millis, count, maxBytes), found -> {
             if (found.unreadable() instanceof IndexBlock block) {
                 checkFailure(Math.max(from, block.firstSequence()), () -> {},
                         failed -> listener.accept(new StreamBatch(from, List.of(), new long[0], from, false, failed)));

@@ -9,6 +9,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
@@ -75,13 +76,13 @@ class StreamsTest {
     }
 
     @Test
-    void shouldStartAtAnOffsetBeyondTheEnd() throws Exception {
+    void shouldWaitForAnOffsetBeyondTheEnd() throws Exception {
         send("a");
         DeliveryRecorder reader = read(1, "x-stream-offset", 3);
 
         send("b", "c", "d");
 
-        assertThat(entry(reader.next())).isEqualTo("1=b");
+        assertThat(entry(reader.next())).isEqualTo("3=d");
     }
 
     @Test
@@ -183,8 +184,15 @@ class StreamsTest {
     }
 
     @Test
+    @DisabledOnRabbitMq("closes the connection with an internal error")
+    void shouldNameAnInvalidOffset() {
+        for (Object offset : List.of("yesterday", "0s", -1, 1.5, true)) {
+            assertRefused(406, "x-stream-offset", () -> read(1, "x-stream-offset", offset));
+        }
+    }
+
+    @Test
     void shouldNameAnInvalidArgument() throws Exception {
-        assertRefused(406, "x-stream-offset", () -> read(1, "x-stream-offset", "yesterday"));
         String other = lab.deleteAfterTest(lab.name("other"));
         Map.of("x-max-age", "7d", "x-message-ttl", 5, "x-max-length", 5, "x-max-priority", 5, "x-dead-letter-exchange",
                 "e", "x-expires", 5000)

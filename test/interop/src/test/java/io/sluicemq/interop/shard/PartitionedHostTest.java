@@ -114,6 +114,9 @@ class PartitionedHostTest {
                 "{'durable': true, 'arguments': {'x-single-active-consumer': true}}", 400))
                 .contains("single active consumers; use an ordinary vhost");
         assertThat(
+                request("a", "PUT", "queues/%2F/x", "{'durable': true, 'arguments': {'x-queue-type': 'stream'}}", 400))
+                .contains("streams; use an ordinary vhost");
+        assertThat(
                 request("b", "PUT", "queues/%2F/x", "{'durable': true, 'arguments': {'x-last-value-key': 'k'}}", 400))
                 .contains("last-value");
         assertThat(request("c", "PUT", "queues/%2F/x", "{'durable': true, 'auto_delete': true}", 400))

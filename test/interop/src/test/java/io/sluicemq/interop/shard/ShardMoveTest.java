@@ -152,6 +152,35 @@ class ShardMoveTest {
     }
 
     @Test
+    void shouldKeepTheOffsetsOfAStreamAndAppendAPreparedMessageAtItsCommit() throws Exception {
+        start("", "a", "b");
+        Channel before = declare("a", "log", Map.of("x-queue-type", "stream", "x-max-length-bytes", 5000));
+        publish(before, "log", null, "x".repeat(5000), "one");
+        Xid xid = new XidImpl(new byte[] {1}, 1, new byte[] {2});
+        try (XAConnection connection = openWire()) {
+            XASession xa = connection.createXASession();
+            xa.getXAResource().start(xid, XAResource.TMNOFLAGS);
+            xa.createProducer(xa.createQueue("log")).send(xa.createTextMessage("prepared"));
+            xa.getXAResource().end(xid, XAResource.TMSUCCESS);
+            xa.getXAResource().prepare(xid);
+        }
+
+        succeed("move / b");
+
+        Channel after = shards.channel("a");
+        publish(after, "log", null, "two");
+        try (XAConnection connection = openWire()) {
+            connection.createXASession().getXAResource().commit(xid, false);
+        }
+        List<String> entries = new CopyOnWriteArrayList<>();
+        after.basicQos(10);
+        after.basicConsume("log", false, Map.of("x-stream-offset", "first"), (_, each) -> entries.add(
+                each.getProperties().getHeaders().get("x-stream-offset") + "=" + new String(each.getBody(), UTF_8)),
+                _ -> {});
+        eventually(() -> assertThat(entries).containsExactly("1=one", "2=two", "3=prepared"));
+    }
+
+    @Test
     void shouldKeepSubscriptionsScheduledMessagesAndPreparedBranches() throws Exception {
         start("", "a", "b");
         Session before = jms();
