@@ -112,8 +112,8 @@ public final class SessionConsumers implements ConsumerOperations {
             consumer.acknowledgeCopies(budget.share());
         }
         if (stream != null) {
- consumer.readStream(stream);
- }
+            consumer.readStream(stream);
+        }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);
         consumers.add(handle);

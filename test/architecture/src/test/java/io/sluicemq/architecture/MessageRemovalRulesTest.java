@@ -56,7 +56,8 @@ class MessageRemovalRulesTest {
                 "CoreConsumers.acknowledge", "CoreTransaction.commit", "OpenWireConsumer.acknowledge",
                 "OpenWireTransactions.acknowledge", "StompSubscriptions.outcomeOf", "DeliveryTracker.onAck",
                 "ServerResumableSession.put", "XaParticipant.acknowledge", "XaParticipant.complete",
-                "RouteSender.onOutcome", "OutboundStream.settleInDoubt", "GetOperation.settle", "Dispatcher.settleInStream");
+                "RouteSender.onOutcome", "OutboundStream.settleInDoubt", "GetOperation.settle",
+                "Dispatcher.settleInStream");
     }
 
     /** Add a method here only if it has written the message to the client. */

@@ -181,11 +181,11 @@ public final class QueueConsumer {
     }
 
     /** Makes it the consumer of a stream. Call before it subscribes. */
- public void readStream(StreamSubscription subscription) {
- stream = subscription;
- }
+    public void readStream(StreamSubscription subscription) {
+        stream = subscription;
+    }
 
- /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
+    /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
     public void holdDeliveries(Loop queueLoop, Consumer<Runnable> whenDurable) {
         held = new HeldDeliveries(queueLoop, whenDurable);
         windowBytes = REPLICATED_WINDOW_BYTES;
