@@ -208,15 +208,7 @@ class MessageHistoryIT {
             }
             own.start();
 
-            // The history may use 1 GiB, but the journal is smaller than these messages.
-            for (int n = 0; n < 800; n++) {
-                own.channel.basicPublish("", "q", persistent("m" + n).build(), new byte[100_000]);
-                if (n % 20 == 19) {
-                    assertThat(own.confirmed()).isTrue();
-                    own.channel.queuePurge("q");
-                }
-            }
-            assertThat(own.trace("oldest").path("incomplete").toString()).contains("have been discarded");
+            sendAndPurge(own, 20);
             own.set("#", "{^history-max-size^:^1MiB^}");
             await().atMost(Duration.ofMinutes(1)).untilAsserted(() -> {
                 JsonNode preview = own.replay("q", "{^preview^:true}");
@@ -231,8 +223,26 @@ class MessageHistoryIT {
             long since = System.currentTimeMillis();
             own.send("q", "after a pause");
             assertThat(own.replay("q", "{^since^:" + since + "}").path("reason").isNull()).isTrue();
+
+            // The journal is smaller than the history and than these messages, but their producer continues.
+            own.set("#", "{^history-max-size^:^1GiB^}");
+            sendAndPurge(own, 800);
+            JsonNode oldest = own.replay("q", "{^ids^:[^after a pause^]}");
+            assertThat(oldest.path("processed").asInt()).isZero();
+            assertThat(oldest.path("reason").asString()).contains("have been discarded");
+
             own.set("#", "{^history-max-age^:^none^}");
             assertThat(own.http.post("/api/trace/%2F", "{}").reason()).contains("history-max-age");
+        }
+    }
+
+    private static void sendAndPurge(HistoryFixture fixture, int count) throws Exception {
+        for (int n = 1; n <= count; n++) {
+            fixture.channel.basicPublish("", "q", persistent("m" + n).build(), new byte[100_000]);
+            if (n % 20 == 0) {
+                assertThat(fixture.confirmed()).isTrue();
+                fixture.channel.queuePurge("q");
+            }
         }
     }
 }

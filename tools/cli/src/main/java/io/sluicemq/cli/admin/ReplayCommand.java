@@ -18,7 +18,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code sluicemq replay}: sends messages from the history to a queue again. */
 @Command(name = "replay", description = "Send messages from the history to a queue again.", footer = {
     "",
-    "Needs the address setting history-max-age. The period applies to the enqueue or,",
+    "Needs the setting history-max-age. The period applies to the enqueue or,",
     "with --reason, to the removal. Exits with 1 if messages may be missing.",
     "",
     "  sluicemq replay orders --reason purged --since 10m",

@@ -19,7 +19,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code sluicemq trace}: shows the recorded paths of messages. */
 @Command(name = "trace", description = "Show who sent a message and what happened to it.", footer = {
     "",
-    "Needs the address setting history-max-age. Exits with 1 if it finds no message.",
+    "Needs the address setting history-max-age. Exits with 1 without a match.",
     "",
     "  sluicemq trace order-17",
     "  sluicemq trace --selector \"customer = 'c-17'\" --since 2h"
