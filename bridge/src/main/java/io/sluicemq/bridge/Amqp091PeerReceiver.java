@@ -8,14 +8,17 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.FederatedResources;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -23,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -37,26 +41,36 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Consumes from the peer's queue or, for an exchange, from a queue that it binds there. AMQP 0-9-1 has no credit: the
- * consumer's prefetch stands for it, and the consumer is replaced when that is far from the credit that is wanted.
+ * consumer's prefetch stands for it, and the consumer is replaced when that is far from the credit that is wanted. A paused
+ * link keeps a consumer, so that the peer does not delete the queue as unused, and withholds one acknowledgement.
  */
 @LoopOwned
-final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver {
+final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver, BodyWriter.Listener {
 
     private static final Duration SUBSCRIPTION_EXPIRY = Duration.ofDays(7);
 
-    /** @param content null if the body exceeds the size limit of the connection */
-    private record Arrival(long tag, @Nullable Content content, Runnable release) {}
+    /** Shorter than five minutes, which is the lowest consumer timeout that RabbitMQ recommends. */
+    private static final Duration MAX_PAUSE = Duration.ofMinutes(4);
+
+    /** A delivery or a piece of its body. */
+    private record Arrival(Runnable process, Runnable release) {}
+
+    private record LargeMessage(long tag, Message header, long bodyBytes, BodyWriter writer) {}
 
     private final RouteReceiver handler;
     private final Producer producer;
-    /** The first waits while its body moves to the journal. */
+    private final OneShotTimer pause;
+    /** They wait while the journal has no capacity for a large body. */
     private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>(0);
     /** The tags to acknowledge. An acknowledgement acts as credit, so it follows the decision to cancel. */
     private final List<Long> stored = new ArrayList<>(0);
 
     private Set<Amqp091Address> bindings = Set.of();
     private BridgeOperations.@Nullable Watch interests;
-    private @Nullable BodyWriter spill;
+    private @Nullable LargeMessage large;
+    private boolean awaitsJournal;
+    private String journalFull = "";
+    private long lastTag;
     /** Null until a subscription is bound. */
     private @Nullable String queue;
     /** 0 without a consumer. */
@@ -71,19 +85,21 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
         super(connection, handler);
         this.handler = handler;
         this.producer = new LinkProducer();
+        this.pause = new OneShotTimer(peer.loop());
     }
 
     @Override
     void onOpened() {
-        if (route.linkQueue() == null && address.queue() instanceof String source) {
-            channel().checkNotAutoDelete(source);
-        }
-        then(() -> handler.onAttach(this, new Attach().setSource(new Source())));
+        handler.onAttach(this, new Attach().setSource(new Source()));
     }
 
     @Override
     public void start(Attach response, @Nullable String localQueue) {
-        if (route.linkQueue() instanceof BridgeQueueSpec topic) {
+        if (federatedExchange() instanceof String local) {
+            interests = peer.operations().watchInterests(requireNonNull(route.linkQueue()), all -> subscribe(all.stream()
+                    .filter(each -> each.exchange().equals(local))
+                    .map(each -> new Amqp091Address(address.exchange(), each.key())).collect(Collectors.toSet())));
+        } else if (route.linkQueue() instanceof BridgeQueueSpec topic) {
             interests = peer.operations().watchInterests(topic, all -> subscribe(all.stream()
                     .map(each -> new Amqp091Address(each.exchange(), each.key())).collect(Collectors.toSet())));
         } else if (address.queue() == null) {
@@ -93,12 +109,23 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
         }
     }
 
+    /** Returns the local exchange if a policy federates it, and otherwise null. */
+    private @Nullable String federatedExchange() {
+        return peer.entry().federated() != null && route.linkQueue() instanceof BridgeQueueSpec topic
+                ? TopicRoutes.federatedExchange(topic)
+                : null;
+    }
+
     private void subscribe(Set<Amqp091Address> wanted) {
+        Map<String, Object> arguments = new TreeMap<>(Map.of("x-expires", SUBSCRIPTION_EXPIRY.toMillis()));
+        if (peer.entry().federated() instanceof FederatedResources federated) {
+            arguments.putAll(federated.queueArguments());
+        }
         String identity =
                 String.join("\n", peer.operations().nodeId(), peer.entry().key(), route.queue(), route.remoteAddress());
         String name = "federation: sluicemq " + UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
         if (queue == null) {
-            channel().declareQueue(name, Map.of("x-expires", SUBSCRIPTION_EXPIRY.toMillis()));
+            channel().declareQueue(name, arguments);
             queue = name;
         }
         wanted.stream().filter(each -> !bindings.contains(each))
@@ -113,47 +140,45 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
 
     @Override
     public void updateCredit() {
-        if (!isOpen() || queue == null) {
+        if (!isOpen() || queue == null || changing) {
             return;
         }
-        int wanted = handler.creditChange(0, messageBytes);
-        if (!changing && prefetch == 0 && wanted > 0 && storing == 0) {
-            prefetch = wanted;
-            handler.beforeFlow(new Flow().setLinkCredit(wanted));
-            channel().consume(queue, wanted);
-            awaitChange();
-        } else if (!changing && prefetch > 0 && (holdsRefused || handler.isStopping() || wanted >= 2 * prefetch
-                || 2 * (wanted + storing) < prefetch)) {
-            prefetch = 0;
-            holdsRefused = false;
-            channel().cancel();
-            awaitChange();
-        }
-        if (!changing) {
+        int wanted = Math.max(0, handler.creditChange(0, messageBytes));
+        boolean unsuitable = holdsRefused || wanted >= 2 * prefetch || (prefetch > 1 && 2 * (wanted + storing) < prefetch);
+        if (handler.wantsMessages() ? unsuitable : prefetch > 0) {
+            replaceConsumer(handler.wantsMessages() ? Math.max(1, wanted) : 0);
+        } else if (prefetch == 1 && wanted == 0 && stored.contains(lastTag)) {
+            stored.stream().filter(tag -> tag != lastTag).forEach(channel()::acknowledge);
+            stored.removeIf(tag -> tag != lastTag);
+            pause.start(MAX_PAUSE.toNanos(), this::acknowledgeStored);
+        } else {
             acknowledgeStored();
         }
     }
 
-    private void awaitChange() {
+    private void replaceConsumer(int newPrefetch) {
+        prefetch = newPrefetch;
+        holdsRefused = false;
         changing = true;
+        handler.beforeFlow(new Flow().setLinkCredit(prefetch));
+        channel().replaceConsumer(requireNonNull(queue), prefetch);
+        acknowledgeStored(); // their consumer is cancelled first, so they grant no credit
         then(() -> {
             changing = false;
             handler.onFlow(new Flow());
-            if (prefetch == 0) {
-                acknowledgeStored();
-            }
             handler.onCapacityChanged();
         });
     }
 
     private void acknowledgeStored() {
+        pause.cancel();
         stored.forEach(channel()::acknowledge);
         stored.clear();
     }
 
     @Override
     public long remainingCredit() {
-        return changing ? 0 : Math.max(0, prefetch - storing);
+        return changing || !journalFull.isEmpty() ? 0 : Math.max(0, prefetch - storing - stored.size());
     }
 
     @Override
@@ -168,82 +193,121 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
 
     @Override
     public String blockedOn() {
-        return producer.blockedReason() instanceof BlockedReason reason ? ConnectionReport.blockedOn(reason) : "";
+        return producer.blockedReason() instanceof BlockedReason reason ? ConnectionReport.blockedOn(reason) : journalFull;
     }
 
     // ---- messages
 
     @Override
-    public void onOversized(long tag, Runnable release) {
-        onDelivery(tag, null, release);
+    public void onDelivery(long tag, Content content, long bodyBytes, Runnable release) {
+        storing++;
+        lastTag = tag;
+        add(new Arrival(() -> store(tag, content, bodyBytes), release));
     }
 
     @Override
-    public void onDelivery(long tag, @Nullable Content content, Runnable release) {
-        if (!isOpen()) {
-            release.run();
+    public void onBodyPiece(byte[] piece, Runnable release) {
+        add(new Arrival(() -> append(piece), release));
+    }
+
+    private void add(Arrival arrival) {
+        if (isOpen()) {
+            arrivals.add(arrival);
+            processArrivals();
+        } else {
+            arrival.release.run();
+        }
+    }
+
+    private void processArrivals() {
+        while (!awaitsJournal && arrivals.poll() instanceof Arrival next) {
+            next.process.run();
+            next.release.run();
+        }
+    }
+
+    private void store(long tag, Content content, long bodyBytes) {
+        Message message;
+        try {
+            message = decode(content, bodyBytes);
+        } catch (IllegalArgumentException e) {
+            handler.onInvalidMessage(new ErrorCondition(AmqpError.DECODE_ERROR, e.getMessage()), settlement(tag));
             return;
         }
-        storing++;
-        arrivals.add(new Arrival(tag, content, release));
-        storeArrivals();
-    }
-
-    private void storeArrivals() {
-        while (spill == null && arrivals.peek() instanceof Arrival next) {
-            Message message;
-            try {
-                message = decode(next.content);
-            } catch (IllegalArgumentException e) {
-                handler.onInvalidMessage(new ErrorCondition(AmqpError.DECODE_ERROR, e.getMessage()), takeFirst());
-                continue;
-            }
-            messageBytes = Math.max(message.sizeBytes(), messageBytes - messageBytes / 8);
-            if (message.bodyBytes() <= BodyStore.THRESHOLD_BYTES) {
-                handler.onMessage(message, 0, takeFirst());
-            } else {
-                spill = peer.session().bodies().spill(message,
-                        Callback.of(chunked -> peer.loop().execute(() -> onSpilled(chunked)), this::onFailed));
-            }
+        if (hasReachedMaxHops(message)) {
+            settlement(tag).accept(Accepted.getInstance());
+            handler.onCapacityChanged();
+        } else if (bodyBytes == content.body().length) {
+            publish(tag, message);
+        } else {
+            large = new LargeMessage(tag, message, bodyBytes, peer.session().bodies().openWriter(this));
         }
     }
 
-    private void onSpilled(Message chunked) {
-        spill = null;
-        if (isOpen()) {
-            handler.onMessage(chunked, 0, takeFirst());
-        }
-        chunked.releaseBody();
-        storeArrivals();
+    /** RabbitMQ's federation lists its hops in a header. In a full mesh, each upstream would otherwise supply a copy. */
+    private boolean hasReachedMaxHops(Message message) {
+        return route.linkQueue() instanceof BridgeQueueSpec topic
+                && message.headers().get("x-received-from") instanceof List<?> hops && hops.size() >= topic.maxHops();
     }
 
-    private Message decode(@Nullable Content received) {
-        if (received == null) {
-            throw new IllegalArgumentException("a message exceeds the size limit of " + connection.maxBodyBytes
-                    + " bytes, which is at most a fifth of limits.connection-memory");
+    private void publish(long tag, Message message) {
+        messageBytes = Math.max(message.sizeBytes(), messageBytes - messageBytes / 8);
+        handler.onMessage(message, 0, settlement(tag));
+    }
+
+    private void append(byte[] piece) {
+        if (!(large instanceof LargeMessage(long tag, Message header, long bodyBytes, BodyWriter writer))) {
+            return; // the message is not stored
         }
+        awaitsJournal = !writer.write(ByteBuffer.wrap(piece));
+        if (writer.length() == bodyBytes) {
+            awaitsJournal = true;
+            writer.finish(Callback.of(body -> peer.loop().execute(() -> {
+                large = null;
+                if (isOpen()) {
+                    publish(tag, header.withBody(body, writer.prefix()));
+                }
+                body.release();
+                onWritable();
+            }), this::onFailed));
+        }
+    }
+
+    @Override
+    public void onWritable() {
+        awaitsJournal = false;
+        journalFull = "";
+        processArrivals();
+    }
+
+    @Override
+    public void onJournalFull(String reason) {
+        journalFull = reason;
+        handler.onCapacityChanged();
+    }
+
+    private Message decode(Content received, long bodyBytes) {
         long limit =
                 Math.min(peer.environment().options().maxMessageBytes(), peer.session().producers().maxMessageBytes());
-        if (received.body().length > limit) {
+        if (bodyBytes > limit) {
             throw new IllegalArgumentException("a message exceeds the size limit of " + limit + " bytes");
         }
         String exchange = received.exchange();
         String key = received.routingKey();
         // The message may have reached the linked topic through another exchange, or by a CC key.
-        if (route.linkQueue() instanceof BridgeQueueSpec topic && !topic.includes(exchange, key)) {
+        if (federatedExchange() instanceof String federated) {
+            exchange = federated;
+        } else if (route.linkQueue() instanceof BridgeQueueSpec topic && !topic.includes(exchange, key)) {
             var local = peer.session().addresses().topic(requireNonNull(topic.pattern()));
             exchange = local.exchange();
             key = Objects.requireNonNullElse(local.routingKey(), key);
         }
         return connection.client.codec().decode(new Content(exchange, key, received.properties(), received.body()),
-                peer.node());
+ peer.node(), !(peer.entry().federated() instanceof FederatedResources upstream) || upstream.trustsUserId());
     }
 
-    /** Removes the first arrival and returns its settlement. The peer requeues a refused message when the link ends. */
-    private Consumer<@Nullable DeliveryState> takeFirst() {
-        Arrival first = arrivals.remove();
-        first.release.run();
-        long tag = first.tag;
+    /** The peer requeues a refused message when the link ends. */
+    private Consumer<@Nullable DeliveryState> settlement(long tag) {
         return outcome -> {
             storing--;
             if (outcome instanceof Accepted) {
@@ -259,8 +323,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver 
         acknowledgeStored();
         arrivals.forEach(each -> each.release.run());
         arrivals.clear();
-        if (spill != null) {
-            spill.abort();
+        if (large != null) {
+            large.writer.abort();
         }
         if (interests != null) {
             interests.close();

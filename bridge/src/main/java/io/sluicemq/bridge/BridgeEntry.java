@@ -3,6 +3,7 @@ package io.sluicemq.bridge;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgePolicy;
+import io.sluicemq.api.bridge.FederatedResources;
 import io.sluicemq.api.topology.PublishDestination;
 import java.time.Duration;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -23,11 +24,11 @@ record BridgeEntry(
         @Nullable String addressTemplate,
         Duration maxRetryInterval,
         @Nullable Duration inDoubtTimeout,
-        boolean pullsAlways) {
+        boolean pullsAlways, @Nullable FederatedResources federated) {
 
     BridgeEntry(String name, String key, boolean configuredHere, BridgePolicy policy, @Nullable String addressTemplate,
             Duration maxRetryInterval, @Nullable Duration inDoubtTimeout) {
-        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false);
+        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false, null);
     }
 
     static final String PLACEHOLDER = "{name}";
@@ -54,7 +55,7 @@ record BridgeEntry(
         }
         return new BridgeEntry(
                 config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
-                config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.pullsAlways());
+                config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.pullsAlways(), config.federated());
     }
 
     /** Returns the entry for the shard with this name. Its key does not depend on which side connects. */

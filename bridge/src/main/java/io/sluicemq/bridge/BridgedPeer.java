@@ -367,6 +367,12 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         }
     }
 
+    private boolean isSelectedByPolicy(String queue) {
+        return entry.federated() == null
+                || (session().addresses().queueSpec(queue) instanceof QueueSpec spec
+                        && entry.federated().includesQueue(spec));
+    }
+
     private String addressOf(String queue) {
         return session().addresses().queueSpec(queue) instanceof QueueSpec spec ? spec.address() : queue;
     }
@@ -407,7 +413,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         watches.add(operations().watch(spec, new BridgeOperations.QueueListener() {
             @Override
             public void onDemand(String queue, QueueDemand demand) {
-                if (names.includes(queue, addressOf(queue))) {
+                if (names.includes(queue, addressOf(queue)) && isSelectedByPolicy(queue)) {
                     included.add(queue);
                     events.accept(queue, demand);
                 }

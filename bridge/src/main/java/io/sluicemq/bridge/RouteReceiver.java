@@ -254,7 +254,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         return sources != null && route.hasDemand();
     }
 
-    private boolean wantsMessages() {
+    boolean wantsMessages() {
         return !isStopping() && !route.isResolveOnly() && (sources == null || route.hasDemand());
     }
 

@@ -2,15 +2,21 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.bridge.FederatedResources;
 import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WildcardPattern;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.jspecify.annotations.Nullable;
 
@@ -56,9 +62,41 @@ final class TopicRoutes {
                 incoming.put(address, topics);
             }
         }
+        if (entry.federated() instanceof FederatedResources federated) {
+            federateExchanges(federated);
+        }
         if (!entry.configuredHere() && !entry.isShard()) {
             retireQueues(queue -> !names.uses(queue));
         }
+    }
+
+    /** Keeps a route for each selected exchange that has bindings. */
+    private void federateExchanges(FederatedResources federated) {
+        Set<String> bound = new HashSet<>();
+        peer.operations().watchInterests(specOf(AddressOperations.TOPIC_EXCHANGE), interests -> {
+            Set<String> now =
+                    interests.stream().map(BridgeInterest::exchange).distinct().filter(federated::includesExchange)
+                            .collect(Collectors.toSet());
+            bound.addAll(now);
+            bound.forEach(exchange -> peer.route(specOf(exchange), 
+peer.dialect().exchangeAddress(federated.upstreamExchange(exchange), ""), false)
+                    .setDemand(now.contains(exchange) ? demand(true) : null));
+            bound.retainAll(now);
+        });
+    }
+
+    /** The keys of {@code amq.topic} are topics themselves, so its specification includes every topic. */
+    private BridgeQueueSpec specOf(String exchange) {
+        boolean all = exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+        Predicate<String> topics = topic -> all || topic.equals(exchange);
+        return new BridgeQueueSpec(BridgeQueueSpec.PREFIX, peer.entry().key(), peer.node(),
+                peer.entry().policy().maxHops(),
+                all ? "#" : exchange, topics, topics, _ -> false, false, true);
+    }
+
+    /** Returns the local exchange of a route that a policy federates. */
+    static String federatedExchange(BridgeQueueSpec spec) {
+        return "#".equals(spec.pattern()) ? AddressOperations.TOPIC_EXCHANGE : requireNonNull(spec.pattern());
     }
 
     /** Stops collecting messages in those of the entry's topic queues whose names match. */
@@ -90,7 +128,7 @@ final class TopicRoutes {
 
     /** Returns why a route cannot work with the peer's product, or null. */
     static @Nullable String unsupported(QueueRoute route) {
-        if (route.linkQueue() == null || !route.peer().isForeign()) {
+        if (route.linkQueue() == null || !route.peer().isForeign() || route.peer().entry().federated() != null) {
             return null;
         }
         String pattern = requireNonNull(route.linkQueue().pattern());

@@ -274,7 +274,7 @@ final class EngineRuntime {
         return configuredLinks;
     }
 
-    /** Sets the shovels for the next {@link #refreshLinks}, and returns whether they have changed. */
+    /** Sets the shovels and upstreams for the next {@link #refreshLinks}, and returns whether they have changed. */
     boolean setParameterLinks(List<BridgeConfig> configs) {
         boolean changed = !configs.equals(parameterLinks);
         parameterLinks = configs;

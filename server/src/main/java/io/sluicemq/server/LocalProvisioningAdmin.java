@@ -100,6 +100,13 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
     }
 
     @Override
+    public LinkParameter revealToAuthor(AdminCaller caller, LinkParameter listed) {
+        return settings.stored().linkParameters().stream()
+                .filter(each -> each.hasNameOf(listed) && caller.user().name().equals(each.author()))
+                .findFirst().orElse(listed);
+    }
+
+    @Override
     public void deleteLinkParameter(AdminCaller caller, LinkParameter parameter) {
         settings.deleteLinkParameter(parameter);
         AuditLogger.logChange(LogEvent.LIMITS_SET, caller.toString(), "deleted " + parameter);

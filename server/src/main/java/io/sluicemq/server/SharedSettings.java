@@ -16,6 +16,7 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.server.config.ServerConfig;
@@ -561,11 +562,11 @@ final class SharedSettings {
             LinkParameter parameter = stored.linkParameters().stream().filter(given::hasNameOf).findFirst()
                     .map(given::withPasswordsOf).orElse(given);
             requireVirtualHost(stored, parameter.virtualHost());
-            LinkParameterMapper.map(parameter);
+            LinkParameterMapper.map(parameter, VirtualHostPolicies.NONE);
             stored.linkParameters().removeIf(parameter::hasNameOf);
             if (stored.linkParameters().size() >= MAX_LINK_PARAMETERS) {
                 throw new IllegalStateException(
-                        "the limit of " + MAX_LINK_PARAMETERS + " shovels is reached");
+                        "the limit of " + MAX_LINK_PARAMETERS + " shovels and upstreams is reached");
             }
             stored.linkParameters().add(parameter);
         }));
@@ -585,12 +586,13 @@ final class SharedSettings {
         change(stored -> stored.linkParameters().removeIf(parameter::hasNameOf));
     }
 
-    /** Returns the entries that run the stored shovels. */
+    /** Returns the entries that run the stored shovels and upstreams. */
     List<BridgeConfig> parameterLinks() {
         State now = state;
         return now.stored().linkParameters().stream()
                 .filter(each -> now.effective().virtualHosts().contains(each.virtualHost()))
-                .map(LinkParameterMapper::map)
+                .map(each -> LinkParameterMapper.map(each,
+                        now.effective().addressSettings().policiesOf(each.virtualHost())))
                 .toList();
     }
 

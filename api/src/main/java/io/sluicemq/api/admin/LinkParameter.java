@@ -3,18 +3,22 @@ package io.sluicemq.api.admin;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A RabbitMQ shovel, as it was written.
+ * A RabbitMQ shovel or federation upstream, as it was written.
  *
  * @param component one of {@link #COMPONENTS}
  * @param value the settings by key; its URIs can contain passwords
+ * @param author the user who supplied all the passwords, and who may therefore read them; or null
  */
-public record LinkParameter(String virtualHost, String component, String name, Map<String, @Nullable Object> value) {
+public record LinkParameter(String virtualHost, String component, String name, Map<String, @Nullable Object> value,
+        @Nullable String author) {
 
     public static final String SHOVEL = "shovel";
-    public static final List<String> COMPONENTS = List.of(SHOVEL);
+    public static final String UPSTREAM = "federation-upstream";
+    public static final List<String> COMPONENTS = List.of(SHOVEL, UPSTREAM);
 
     /** Stands for a password in a URI that the broker shows. */
     public static final String HIDDEN_PASSWORD = "****";
@@ -23,14 +27,15 @@ public record LinkParameter(String virtualHost, String component, String name, M
     public LinkParameter redacted() {
         Map<String, @Nullable Object> shown = new LinkedHashMap<>(value);
         shown.replaceAll((_, each) -> redact(each));
-        return new LinkParameter(virtualHost, component, name, shown);
+        return new LinkParameter(virtualHost, component, name, shown, author);
     }
 
     /** Restores the passwords of unchanged URIs. A changed URI could send its password to another host. */
     public LinkParameter withPasswordsOf(LinkParameter stored) {
         Map<String, @Nullable Object> restored = new LinkedHashMap<>(value);
         stored.value.forEach((key, each) -> restored.replace(key, redact(each), each));
-        return new LinkParameter(virtualHost, component, name, restored);
+        boolean suppliedAll = restored.equals(value) || Objects.equals(author, stored.author);
+        return new LinkParameter(virtualHost, component, name, restored, suppliedAll ? author : null);
     }
 
     private static @Nullable Object redact(@Nullable Object setting) {
@@ -40,6 +45,11 @@ public record LinkParameter(String virtualHost, String component, String name, M
                 text.toString().replaceFirst("^(amqps?://[^:@/]*:)[^@/]+@", "$1" + HIDDEN_PASSWORD + "@");
             case null, default -> setting;
         };
+    }
+
+    /** Returns the start of the names of the links that run a component's parameters in a virtual host. */
+    public static String linkPrefix(String component, String virtualHost) {
+        return component + ":" + virtualHost.replace(" ", "%20") + ":";
     }
 
     /** Whether one of the two parameters replaces the other. */

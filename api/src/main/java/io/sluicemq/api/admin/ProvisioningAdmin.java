@@ -59,8 +59,11 @@ public interface ProvisioningAdmin {
     /** @throws IllegalStateException if the policy is in the configuration, or the change cannot be stored */
     void deletePolicy(AdminCaller caller, PolicyDefinition policy);
 
-    /** Returns a virtual host's shovels, by name and without their passwords. */
+    /** Returns a virtual host's shovels and federation upstreams, by name and without their passwords. */
     List<LinkParameter> linkParameters(String virtualHost);
+
+    /** Returns a listed parameter with its passwords if the caller is its author, and otherwise unchanged. */
+    LinkParameter revealToAuthor(AdminCaller caller, LinkParameter listed);
 
     /** @throws IllegalStateException if the change cannot be stored */
     void deleteLinkParameter(AdminCaller caller, LinkParameter parameter);

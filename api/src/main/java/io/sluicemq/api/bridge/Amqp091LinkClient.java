@@ -22,7 +22,7 @@ public interface Amqp091LinkClient {
     /** Returns the memory for the bodies of all links in a local virtual host. */
     Share memory(String virtualHost);
 
-    /** Returns the size limit of a body, which the client keeps on the heap as a whole. */
+    /** Returns the size limit of an outgoing body, which the client keeps on the heap as a whole. */
     int maxBodyBytes(Share memory);
 
     /** @param properties the property flags and properties of a content header (§4.2.6.1) */
@@ -42,7 +42,7 @@ public interface Amqp091LinkClient {
         Content encode(BridgeDelivery delivery, Message message, String exchange, String routingKey);
 
         /** @throws IllegalArgumentException if the properties are invalid */
-        Message decode(Content content, String peerNode);
+        Message decode(Content content, String peerNode, boolean keepUserId);
     }
 
     interface ConnectionListener {
@@ -64,13 +64,17 @@ public interface Amqp091LinkClient {
 
     interface ChannelListener {
 
-        /** @param release must run once the body is accounted for, because the connection reads only a bounded amount ahead */
-        default void onDelivery(long tag, Content content, Runnable release) {
+        /**
+         * Reports a delivery. A body above {@link io.sluicemq.api.message.BodyStore#THRESHOLD_BYTES} is not in the
+         * content, and follows in calls of {@link #onBodyPiece}.
+         *
+         * @param release must run once the bytes are accounted for, because the connection reads only a bounded amount ahead
+         */
+        default void onDelivery(long tag, Content content, long bodyBytes, Runnable release) {
             release.run();
         }
 
-        /** Reports a delivery whose body exceeds the size limit, and was not kept. */
-        default void onOversized(long tag, Runnable release) {
+        default void onBodyPiece(byte[] piece, Runnable release) {
             release.run();
         }
 
@@ -89,9 +93,6 @@ public interface Amqp091LinkClient {
         /** Fails the channel if the queue does not exist. */
         void checkQueue(String queue);
 
-        /** Fails the channel unless the existing queue is known to outlive its last consumer. */
-        void checkNotAutoDelete(String queue);
-
         /** Declares a durable queue on the peer. */
         void declareQueue(String queue, Map<String, Object> arguments);
 
@@ -99,10 +100,12 @@ public interface Amqp091LinkClient {
 
         void unbind(String queue, String exchange, String key);
 
-        /** Starts the channel's only consumer, with a priority below that of the peer's own consumers. */
-        void consume(String queue, int prefetch);
-
-        void cancel();
+        /**
+         * Starts a consumer with a priority below that of the peer's own consumers, and then cancels the previous one.
+         *
+         * @param prefetch 0 only cancels
+         */
+        void replaceConsumer(String queue, int prefetch);
 
         void acknowledge(long tag);
 

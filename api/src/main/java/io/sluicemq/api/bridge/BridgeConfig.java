@@ -10,14 +10,15 @@ import org.jspecify.annotations.Nullable;
  * @param virtualHost the local virtual host
  * @param inDoubtTimeout how long messages may stay in doubt before they are released; null for no limit
  * @param pullsAlways whether a federation pulls even without local consumers, as a shovel does
+ * @param federated restricts the policy's queues, and adds exchanges; null except for a federation upstream
  */
 public record BridgeConfig(
         String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
         @Nullable Duration inDoubtTimeout,
-        boolean pullsAlways) {
+        boolean pullsAlways, @Nullable FederatedResources federated) {
 
     public BridgeConfig(String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
             @Nullable Duration inDoubtTimeout) {
-        this(name, virtualHost, peer, policy, inDoubtTimeout, false);
+        this(name, virtualHost, peer, policy, inDoubtTimeout, false, null);
     }
 }

@@ -13,6 +13,7 @@ import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.bridge.Amqp091LinkClient.ChannelListener;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Confirmation;
 import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
+import io.sluicemq.api.message.BodyStore;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -37,8 +38,7 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     /** The weight and the body size, which the client reads before the properties (§4.2.6.1). */
     private static final int HEADER_PREFIX_BYTES = Short.BYTES + Long.BYTES;
     private static final int DELIVERY_BYTES = 512;
-    private static final Pattern INEQUIVALENT = Pattern.compile("inequivalent arg '([^']*)'");
-
+    
     private interface Request {
         void run() throws IOException;
     }
@@ -50,8 +50,9 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     private final ExecutorService requests = Executors.newSingleThreadExecutor(RabbitMqLinkConnection.THREADS);
     private final ConcurrentSkipListMap<Long, Unconfirmed> unconfirmed = new ConcurrentSkipListMap<>();
 
+    private volatile @Nullable Channel channel;
+
     // Only the requests access these.
-    private @Nullable Channel channel;
     private String consumerTag = "";
     private boolean failed;
 
@@ -104,42 +105,6 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
         submit(() -> channel().queueDeclarePassive(queue));
     }
 
-    /** Only a redeclaration reveals the flag. RabbitMQ compares durable, then auto_delete, and then the arguments. */
-    @Override
-    public void checkNotAutoDelete(String queue) {
-        submit(() -> {
-            String difference = redeclare(queue, true);
-            if (difference.equals("durable")) {
-                difference = redeclare(queue, false);
-            }
-            if (difference.equals("auto_delete")) {
-                throw new IOException("queue '" + queue + "' is auto-delete, so the peer would delete it with its"
-                        + " messages when the link pauses");
-            }
-        });
-    }
-
-    /** Returns the first property that differs, or an empty string. A difference closes the channel that declares. */
-    private String redeclare(String queue, boolean durable) throws IOException {
-        Channel probe = openChannel(channel().getConnection());
-        try {
-            probe.queueDeclare(queue, durable, false, false, Map.of());
-            probe.abort();
-            return "";
-        } catch (IOException e) {
-            String reason = RabbitMqLinkConnection.describe(e);
-            Matcher difference = INEQUIVALENT.matcher(reason);
-            if (difference.find()) {
-                return difference.group(1);
-            }
-            // The link reports the innermost cause, so the original must not be one.
-            IOException refusal = new IOException("cannot check that queue '" + queue
-                    + "' is not auto-delete, which needs the configure permission: " + reason);
-            refusal.addSuppressed(e);
-            throw refusal;
-        }
-    }
-
     private static Channel openChannel(Connection client) throws IOException {
         return client.openChannel().orElseThrow(() -> new IOException("the peer allows no further channel"));
     }
@@ -160,20 +125,26 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     }
 
     @Override
-    public void consume(String queue, int prefetch) {
+    public void replaceConsumer(String queue, int prefetch) {
         submit(() -> {
-            channel().basicQos(prefetch);
-            consumerTag = channel().basicConsume(queue, false, Map.of("x-priority", -1),
-                    (_, delivery) -> onDelivery(delivery), _ -> fail("the peer cancelled the consumer"));
+            String previous = consumerTag;
+            consumerTag = "";
+            if (prefetch > 0) {
+                channel().basicQos(prefetch);
+                consumerTag = channel().basicConsume(queue, false, Map.of("x-priority", -1),
+                        (_, delivery) -> onDelivery(delivery), _ -> fail("the peer cancelled the consumer"));
+            }
+            if (!previous.isEmpty()) {
+                channel().basicCancel(previous);
+            }
         });
     }
 
     private void onDelivery(Delivery delivery) {
-        if (InboundBodyLimiter.OVERSIZED.equals(delivery.getProperties().getMessageId())) {
-            Runnable release = connection.reserve(DELIVERY_BYTES);
-            connection.post(() -> listener.onOversized(delivery.getEnvelope().getDeliveryTag(), release));
-            return;
-        }
+        long bodyBytes = connection.bodies.claim(channel().getChannelNumber(), delivery.getBody(), piece -> {
+            Runnable release = connection.reserve(DELIVERY_BYTES + piece.length);
+            connection.post(() -> listener.onBodyPiece(piece, release));
+        });
         ByteArrayOutputStream properties = new ByteArrayOutputStream();
         try {
             delivery.getProperties()
@@ -185,12 +156,7 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
         Content content = new Content(envelope.getExchange(), envelope.getRoutingKey(), properties.toByteArray(),
                 delivery.getBody());
         Runnable release = connection.reserve(DELIVERY_BYTES + properties.size() + content.body().length);
-        connection.post(() -> listener.onDelivery(envelope.getDeliveryTag(), content, release));
-    }
-
-    @Override
-    public void cancel() {
-        submit(() -> channel().basicCancel(consumerTag));
+        connection.post(() -> listener.onDelivery(envelope.getDeliveryTag(), content, bodyBytes, release));
     }
 
     @Override
@@ -208,21 +174,24 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
                 properties = properties.builder().userId(null).build(); // RabbitMQ would close the channel
             }
             unconfirmed.put(channel().getNextPublishSeqNo(),
-                    new Unconfirmed(fingerprint(content.routingKey(), properties, content.body()), new AtomicBoolean(),
+                    new Unconfirmed(fingerprint(content.routingKey(), properties, content.body(), content.body().length), new AtomicBoolean(),
                             confirmed));
             channel().basicPublish(content.exchange(), content.routingKey(), true, properties, content.body());
         });
     }
 
-    private static int fingerprint(String key, AMQP.BasicProperties properties, byte[] body) {
+    private static int fingerprint(String key, AMQP.BasicProperties properties, byte[] body, long bodyBytes) {
         CRC32C checksum = new CRC32C();
-        checksum.update(body);
-        return Objects.hash(key, properties.getMessageId(), checksum.getValue());
+        if (bodyBytes <= BodyStore.THRESHOLD_BYTES) { // a larger body is discarded when it returns
+ checksum.update(body);
+}
+        return Objects.hash(key, properties.getMessageId(), bodyBytes, checksum.getValue());
     }
 
     /** A return precedes its confirm but has no number. Marking every candidate can duplicate a message, but loses none. */
     private void onReturn(Return message) {
-        int returned = fingerprint(message.getRoutingKey(), message.getProperties(), message.getBody());
+        int returned = fingerprint(message.getRoutingKey(), message.getProperties(), message.getBody(),
+ connection.bodies.claim(channel().getChannelNumber(), message.getBody(), _ -> {}));
         List<Unconfirmed> matching =
                 unconfirmed.values().stream().filter(each -> each.fingerprint == returned).toList();
         (matching.isEmpty() ? unconfirmed.values() : matching).forEach(each -> each.returned.set(true));

@@ -24,10 +24,8 @@ public record RabbitMqLinkClient(Duration timeout, ResourceLedger connectionMemo
     public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Share memory,
             Loop loop,
             ConnectionListener listener) {
-        int maxBodyBytes = maxBodyBytes(memory);
-        RabbitMqLinkConnection connection =
-                new RabbitMqLinkConnection(peer, loop, listener, new InboundBodyLimiter(memory, maxBodyBytes));
-        connection.start(url, name, (int) timeout.toMillis(), maxBodyBytes);
+        RabbitMqLinkConnection connection = new RabbitMqLinkConnection(peer, loop, listener, memory);
+        connection.start(url, name, (int) timeout.toMillis());
         return connection;
     }
 
@@ -41,7 +39,7 @@ public record RabbitMqLinkClient(Duration timeout, ResourceLedger connectionMemo
         return connectionMemory.share(Holder.virtualHost(virtualHost).user("AMQP 0-9-1 links"));
     }
 
-    /** An incoming body is charged twice, and must fit while clients use a part of the memory. */
+    /** A body must fit while clients use a part of the memory. */
     @Override
     public int maxBodyBytes(Share memory) {
         return (int) Math.min(BodyStore.MAX_HEAP_BYTES, memory.ledger().capacity() / 5);

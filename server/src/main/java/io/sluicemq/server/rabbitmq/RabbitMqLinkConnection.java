@@ -20,6 +20,7 @@ import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.resource.Share;
 import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;
@@ -59,28 +60,32 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     /** The executors of the channels that have not finished closing. */
     final Set<ExecutorService> channels = ConcurrentHashMap.newKeySet();
 
-    private final InboundBodyLimiter bodies;
+    final LargeBodyDiverter bodies = new LargeBodyDiverter();
+
+    private final Share memory;
     private final Loop loop;
     private final ConnectionListener listener;
-    private final Semaphore readAhead = new Semaphore(READ_AHEAD_BYTES);
+    /** The bytes that wait for the event loop. Guarded by this. */
+    private int readAhead;
     private volatile @Nullable Socket socket;
     private volatile @Nullable Connection connection;
     private volatile boolean closed;
 
-    RabbitMqLinkConnection(BridgePeerConfig peer, Loop loop, ConnectionListener listener, InboundBodyLimiter bodies) {
-        this.bodies = bodies;
+    RabbitMqLinkConnection(BridgePeerConfig peer, Loop loop, ConnectionListener listener, Share memory) {
+        this.memory = memory;
         this.peer = peer;
         this.loop = loop;
         this.listener = listener;
     }
 
-    void start(BridgeUrl url, String name, int timeoutMillis, int maxBodyBytes) {
+    void start(BridgeUrl url, String name, int timeoutMillis) {
         THREADS.newThread(() -> {
             try {
                 ConnectionFactory factory = factory(url);
                 factory.setConnectionTimeout(timeoutMillis);
                 factory.setHandshakeTimeout(timeoutMillis);
-                factory.setMaxInboundMessageBodySize(maxBodyBytes + 1); // exclusive
+                factory.setRequestedFrameMax(READ_AHEAD_BYTES);
+ factory.setMaxInboundMessageBodySize(READ_AHEAD_BYTES); // also limits a frame
                 Connection opened = factory.newConnection(new SameThreadExecutor(), "SluiceMQ " + name);
                 connection = opened;
                 post(listener::onOpened);
@@ -181,15 +186,29 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
         }
     }
 
-    /** Blocks the reader thread while the event loop is behind. Returns the action that ends the reservation. */
-    Runnable reserve(int bytes) {
-        int permits = closed ? 0 : Math.min(bytes, READ_AHEAD_BYTES);
-        readAhead.acquireUninterruptibly(permits);
-        Runnable uncharge = bodies.takeCharge();
-        return () -> {
-            uncharge.run();
-            readAhead.release(permits);
-        };
+    /**
+     * Blocks the reader thread while the event loop is behind. One reservation always succeeds, so a lack of memory
+     * shortens the read-ahead and stops no link. Returns the action that ends the reservation.
+     */
+    synchronized Runnable reserve(int bytes) {
+        while (!closed && readAhead > 0 && (readAhead + bytes > READ_AHEAD_BYTES || memory.headroom() < bytes)) {
+            try {
+                wait();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt(); // the next read fails
+                break;
+            }
+        }
+        charge(bytes);
+        return () -> charge(-bytes);
+    }
+
+    private synchronized void charge(int bytes) {
+        if (!closed) {
+            readAhead += bytes;
+            memory.acquire(bytes);
+            notifyAll();
+        }
     }
 
     @Override
@@ -200,9 +219,9 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
+        charge(-readAhead);
         closed = true;
-        readAhead.release(READ_AHEAD_BYTES);
         THREADS.newThread(() -> {
             // A peer under a resource alarm does not read, and only closing the socket ends a blocked write.
             try (Socket open = socket) {
@@ -213,8 +232,6 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
                 }
             } catch (IOException | InterruptedException e) {
                 LOG.debug("Cannot close the connection of a link", e);
-            } finally {
-                bodies.close();
             }
         }).start();
     }

@@ -66,7 +66,7 @@ public final class DefinitionsHttpRoutes {
                                 call.administeredVirtualHost())
                                 .run())),
                 HttpRoute.get("/api/parameters", AdminRole.MONITOR,
-                        "Operator policies, vhost limits and shovels",
+                        "Operator policies, vhost limits, shovels and upstreams",
                         call -> ApiResponse.of(parameters(call, call.administeredVirtualHosts()))));
     }
 

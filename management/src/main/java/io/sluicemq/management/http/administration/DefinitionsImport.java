@@ -408,10 +408,10 @@ final class DefinitionsImport {
                 settings.virtualHostLimits().put(host(item), numbers(item, "value"));
             case DefinitionsHttpRoutes.OPERATOR_POLICY -> settings.policies().add(PolicyHttpRoutes.read(
                     item.withBody(ApiJson.map(item.arguments("value"))), host(item), item.text("name"), true));
-            case LinkParameter.SHOVEL -> settings.linkParameters()
-                    .add(new LinkParameter(host(item), component, item.text("name"), item.arguments("value")));
+            case LinkParameter.SHOVEL, LinkParameter.UPSTREAM -> settings.linkParameters()
+                    .add(new LinkParameter(host(item), component, item.text("name"), item.arguments("value"), null));
             default -> throw ApiException.badRequest("the component '" + component + "' of '" + item.text("name", "")
-                    + "' is not supported; configure federations instead of upstreams");
+                    + "' is not supported");
         }
     }
 

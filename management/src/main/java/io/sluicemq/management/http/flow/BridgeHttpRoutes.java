@@ -3,6 +3,7 @@ package io.sluicemq.management.http.flow;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
@@ -45,6 +46,11 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
             .key("in_doubt", row -> row.link().inDoubt());
 
     public List<HttpRoute> routes() {
+        return Stream.of(linkRoutes(), statusRoutes("/api/federation-links", LinkParameter.UPSTREAM),
+ statusRoutes("/api/shovels", LinkParameter.SHOVEL)).flatMap(List::stream).toList();
+    }
+
+    private List<HttpRoute> linkRoutes() {
         return List.of(
                 HttpRoute.get("/api/links", AdminRole.MONITOR,
                         "The state of all bridges and federations, by queue and direction",
@@ -55,6 +61,19 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                         call -> page(call, named(ofHost(call), call.path("name")).stream())),
                 HttpRoute.post("/api/links/{vhost}/{name}/release", AdminRole.ADMINISTRATOR,
                         "Makes in-doubt messages ready again, which can duplicate them", "empty", this::release));
+    }
+
+    private List<HttpRoute> statusRoutes(String path, String component) {
+        String summary = "The state of the links of each " + component + " parameter";
+        return List.of(
+                HttpRoute.get(path, AdminRole.MONITOR, summary,
+                        call -> status(call, BridgeRow.visible(call, server), component)).paged(),
+                HttpRoute.get(path + "/{vhost}", AdminRole.MONITOR, summary + " in a virtual host",
+                        call -> status(call, ofHost(call), component)).paged());
+    }
+
+    private static ApiResponse status(ApiRequest call, Stream<BridgeRow> rows, String component) {
+        return LISTING.respond(call, rows.filter(row -> row.runs(component)).toList(), row -> row.toRabbitMqJson(component));
     }
 
     private ApiResponse page(ApiRequest call, Stream<BridgeRow> rows) {

@@ -1,13 +1,22 @@
 package io.sluicemq.management.http.flow;
 
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -19,6 +28,10 @@ record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
             .thenComparing(row -> row.entry.peer())
             .thenComparing(BridgeRow::queue)
             .thenComparing(row -> row.link.outgoing());
+
+    private static final Pattern INCOMING_TOPIC = Pattern.compile("\\(topic (.*)\\)");
+    private static final DateTimeFormatter TIMESTAMP =
+            DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT).withZone(ZoneOffset.UTC);
 
     /** Returns the rows of the virtual hosts that the caller may access. */
     static Stream<BridgeRow> visible(ApiRequest call, ServerAdmin server) {
@@ -77,5 +90,35 @@ record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
                 .put("in_doubt", link.inDoubt());
         link.reasons().stream().filter(reason -> !reason.isEmpty()).forEach(json.putArray("reasons")::add);
         return json;
+    }
+
+    /** Returns whether a parameter of the component has created this link. An idle upstream has no link. */
+    boolean runs(String component) {
+        return entry.configuredHere() && name().startsWith(LinkParameter.linkPrefix(component, virtualHost()))
+                && (!queue().isEmpty() || isBlocked() || component.equals(LinkParameter.SHOVEL));
+    }
+
+    /** Returns the status in the form of RabbitMQ's shovel or federation plugin. */
+    ObjectNode toRabbitMqJson(String component) {
+        String parameter = PercentEncoding.decode(name().substring(LinkParameter.linkPrefix(component, virtualHost()).length()));
+        boolean failed = link.state() == BridgeState.REFUSED || entry.state() != BridgeState.FLOWING;
+        String state = link.state() == BridgeState.CONNECTING ? "starting" : "running";
+        String reason = String.join("; ", link.reasons());
+        ObjectNode json = ApiJson.object().put("vhost", virtualHost())
+                .put("timestamp", TIMESTAMP.format(Instant.ofEpochMilli(link.sinceMillis())));
+        if (component.equals(LinkParameter.SHOVEL)) {
+            json.put("name", parameter).put("type", "dynamic").put("state", failed ? "terminated" : state)
+                    .put(link.outgoing() ? "src_queue" : "dest_queue", queue())
+                    .put(link.outgoing() ? "dest_uri" : "src_uri", entry.peer());
+            return failed ? json.put("reason", reason) : json;
+        }
+        json.put("upstream", parameter).put("uri", entry.peer()).put("status", failed ? "error" : state);
+        Matcher topic = INCOMING_TOPIC.matcher(queue());
+        if (topic.matches()) {
+            json.put("type", "exchange").put("exchange", topic.group(1).equals("#") ? AddressOperations.TOPIC_EXCHANGE : topic.group(1));
+        } else if (!queue().isEmpty()) {
+            json.put("type", "queue").put("queue", queue());
+        }
+        return failed ? json.put("error", reason) : json;
     }
 }

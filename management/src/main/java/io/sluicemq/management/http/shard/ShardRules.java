@@ -48,7 +48,7 @@ public final class ShardRules {
 
         /** A paged list of what belongs to one shard. */
         LIST("GET (connections|connections/username/_|channels|vhosts/_/(connections|channels)|(consumers|xa)(/_)?"
-                + "|links(/_){0,2})"),
+                + "|links(/_){0,2}|(federation-links|shovels)(/_)?)"),
 
         /** A sum that also shows the part of each shard. */
         DETAIL("GET ((queues|topics|subscriptions)/_/_|why)"),

@@ -13,6 +13,7 @@ import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
@@ -58,12 +59,17 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
     }
 
     @Override
-    public Message decode(Content content, String peerNode) {
+    public Message decode(Content content, String peerNode, boolean keepUserId) {
         BasicProperties properties;
         try {
             properties = BasicProperties.of(content.properties());
         } catch (ProtocolFaultException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
+        }
+        if (!keepUserId) {
+            BasicPropertiesEditor editor = properties.edit().remove(BasicProperty.USER_ID);
+            JmsRules.USER_ID_HEADERS.forEach(editor::removeHeader);
+            properties = editor.build();
         }
         PublishMetadata metadata = PublishMetadata.of(properties, null, false);
         if (metadata.error() != null) {

@@ -9,10 +9,15 @@ import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.bridge.FederatedResources;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.NameOptionType;
+import io.sluicemq.broker.settings.AddressPolicy;
+import io.sluicemq.broker.settings.VirtualHostPolicies;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -22,8 +27,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Validates a RabbitMQ shovel, and maps it to a link over AMQP 0-9-1. */
+/** Validates a RabbitMQ shovel or federation upstream, and maps it to a link over AMQP 0-9-1. */
 public final class LinkParameterMapper {
+
+    static final String UPSTREAM_SET = "federation-upstream-set";
 
     private static final Pattern AMQP_URI =
             Pattern.compile("(amqps?://)(?:([^:@/]*)(?::([^@/]*))?@)?([^@/?]*)(?:/([^/?]*))?");
@@ -37,6 +44,31 @@ public final class LinkParameterMapper {
     /** @param url null for this broker */
     private record Endpoint(@Nullable BridgeUrl url, String user, String password, String virtualHost) {}
 
+    private record PolicySelection(VirtualHostPolicies policies, String upstream, Map<String, Object> queueArguments,
+            String exchange, boolean trustsUserId) implements FederatedResources {
+
+        @Override
+        public String upstreamExchange(String local) {
+            return exchange.isEmpty() ? local : exchange;
+        }
+
+        @Override
+        public boolean includesQueue(QueueSpec queue) {
+            return namesUpstream(policies.of(queue));
+        }
+
+        @Override
+        public boolean includesExchange(String name) {
+            return namesUpstream(policies.ofExchange(name));
+        }
+
+        private boolean namesUpstream(List<AddressPolicy> applied) {
+            return applied.stream().map(each -> each.source().definition())
+                    .anyMatch(keys -> keys.containsKey(UPSTREAM_SET)
+                            || upstream.equals(keys.get(LinkParameter.UPSTREAM)));
+        }
+    }
+
     private final LinkParameter parameter;
     private final Map<String, @Nullable Object> unread;
 
@@ -47,12 +79,13 @@ public final class LinkParameterMapper {
     }
 
     /** @throws IllegalArgumentException with the parameter's name and its first error, and without any password */
-    public static BridgeConfig map(LinkParameter parameter) {
+    public static BridgeConfig map(LinkParameter parameter, VirtualHostPolicies policies) {
         try {
             LinkParameterMapper mapper = new LinkParameterMapper(parameter);
             DeclarationConfigKeys.POLICY_NAME.parseArgument(parameter.name());
             mapper.accept("ack-mode", "on-confirm", "on-publish", "no-ack"); // confirms satisfy all three
-            BridgeConfig link = mapper.shovel();
+            BridgeConfig link =
+                    parameter.component().equals(LinkParameter.SHOVEL) ? mapper.shovel() : mapper.upstream(policies);
             require(mapper.unread.isEmpty(), "these keys are not supported here: " + mapper.unread.keySet());
             return link;
         } catch (IllegalArgumentException e) {
@@ -79,7 +112,7 @@ public final class LinkParameterMapper {
                         List.of(), List.of(), BridgePolicy.DispatchType.ALWAYS_SYNC, pulls ? SHOVEL_WINDOW_BYTES : 0,
                         prefetch, false, MAX_HOPS);
         return new BridgeConfig(name(), parameter.virtualHost(),
-                peer(pulls ? from : to, address(pulls ? "src" : "dest")), policy, null, pulls);
+                peer(pulls ? from : to, address(pulls ? "src" : "dest")), policy, null, pulls, null);
     }
 
     private String address(String end) {
@@ -93,15 +126,34 @@ public final class LinkParameterMapper {
                 + (key.isEmpty() ? "" : "/" + PercentEncoding.encode(key));
     }
 
+    private BridgeConfig upstream(VirtualHostPolicies policies) {
+        String queue = text("queue");
+        Map<String, Object> arguments = new HashMap<>();
+        for (String key : List.of("expires", "message-ttl")) {
+            int millis = number(key, 0, Integer.MAX_VALUE);
+            if (millis > 0) {
+                arguments.put("x-" + key, millis);
+            }
+        }
+        var policy = new BridgePolicy(BridgePolicy.Mode.FEDERATION, List.of("#"), List.of(), List.of(),
+                BridgePolicy.DispatchType.ALWAYS_SYNC, 0, number("prefetch-count", 1000, MAX_PREFETCH), false,
+                number("max-hops", 1, MAX_HOPS));
+        boolean trustsUserId = unread.containsKey("trust-user-id");
+        accept("trust-user-id", "true");
+        return new BridgeConfig(name(), parameter.virtualHost(),
+                peer(endpoints("uri"), queue.isEmpty() ? null : "/queues/" + PercentEncoding.encode(queue)), policy,
+                null, false,
+                new PolicySelection(policies, parameter.name(), Map.copyOf(arguments), text("exchange"), trustsUserId));
+    }
+
     private String name() {
-        String name = String
-                .join(":", parameter.component(), parameter.virtualHost(), PercentEncoding.encode(parameter.name()))
-                .replace(" ", "%20");
+        String name = LinkParameter.linkPrefix(parameter.component(), parameter.virtualHost())
+ + PercentEncoding.encode(parameter.name());
         require(name.getBytes(UTF_8).length <= NameOptionType.MAX_NAME_BYTES, "the name is too long");
         return name;
     }
 
-    private BridgePeerConfig peer(List<Endpoint> all, String address) {
+    private BridgePeerConfig peer(List<Endpoint> all, @Nullable String address) {
         Endpoint first = all.getFirst();
         for (Endpoint each : all) {
             require(each.url != null, "expected a URI with the host of the other broker");

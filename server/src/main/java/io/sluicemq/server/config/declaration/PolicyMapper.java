@@ -1,6 +1,7 @@
 package io.sluicemq.server.config.declaration;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -39,6 +40,7 @@ public final class PolicyMapper {
 
     private static final Set<String> OTHERS = Set.of("dead-letter-strategy", "consumer-timeout", "max-age");
 
+    private static final Set<String> FEDERATION = Set.of(LinkParameter.UPSTREAM, LinkParameterMapper.UPSTREAM_SET);
     private static final Set<String> WITHOUT_EFFECT = Set.of(
             "queue-mode", "queue-version", "queue-master-locator", "queue-leader-locator", "target-group-size",
             "max-in-memory-length", "max-in-memory-bytes", "ha-mode", "ha-params", "ha-sync-mode", "ha-sync-batch-size",
@@ -49,7 +51,7 @@ public final class PolicyMapper {
     private PolicyMapper() {}
 
     public static Support supportOf(String key) {
-        if (NAMES.contains(key) || LIMITS.contains(key) || OTHERS.contains(key)) {
+        if (NAMES.contains(key) || LIMITS.contains(key) || OTHERS.contains(key) || FEDERATION.contains(key)) {
             return Support.APPLIED;
         }
         return WITHOUT_EFFECT.contains(key) ? Support.NO_EFFECT : Support.UNSUPPORTED;
@@ -86,7 +88,12 @@ public final class PolicyMapper {
                 if (policy.operator() && !LIMITS.contains(key)) {
                     throw new IllegalArgumentException("an operator policy cannot set '" + key + "'");
                 }
-                arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
+                if (!FEDERATION.contains(key)) {
+                    arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
+                } else if (key.equals(LinkParameter.UPSTREAM) ? !(value instanceof String) : !value.equals("all")) {
+                    throw new IllegalArgumentException(
+                            "invalid " + key + ": expected the name of an upstream, or the set 'all'");
+                }
             }
         });
         // The exchange for a dead-letter routing key may come from the queue's own arguments.

@@ -137,35 +137,57 @@ class Amqp091LinkTest extends LinkedBrokers {
     }
 
     @Test
-    void shouldRefuseToPullFromAnAutoDeleteQueue() throws Exception {
-        Node old = start("old", "");
-        old.channel.queueDeclare("a", true, false, true, null);
-        old.channel.queueDeclare("b", false, false, true, null);
-        old.channel.queueDeclare("c", false, false, false, Map.of("x-max-length", 5));
-        old.publish("c", 0, 1);
-        Node node = start("new", link("federations", old.port(), "queues: [a, b, c]")).declare("a", "b", "c");
+    void shouldKeepThePeersQueueInUseWhilePausedWithOnlyTheReadPermission() throws Exception {
+        Node old = start("old", """
+                users:
+                  - {name: guest, password: guest}
+                  - {name: reader, password: guest, permissions: [{virtual-host: /, configure: [], write: [], read: [q]}]}
+                """);
+        // The peer deletes this queue if it has no consumer for even a moment, whereas x-expires needs a period.
+        old.channel.queueDeclare("q", true, false, true, null);
+        old.publish("q", 0, 300);
+        Node node = start("new", link("federations", old.port(), "queues: [q]").replace("user: guest", "user: reader")).declare("q");
+        node.consume("q", 5, false).awaitInOrder(5);
 
-        for (String queue : List.of("a", "b")) {
-            old.publish(queue, 0, 1);
-            node.consume(queue, 1, true);
-            eventually(() -> assertThat(node.status().toString()).contains("'" + queue + "' is auto-delete"));
-            old.awaitReady(queue, 1);
+        node.awaitLink("q", BridgeState.NO_CAPACITY);
+
+        assertThat(old.channel.consumerCount("q")).isPositive();
+        assertThat(old.channel.messageCount("q")).isGreaterThan(200);
+        Subscriber fast = node.consume("q", 100, true);
+        eventually(() -> assertThat(fast.received()).containsExactlyElementsOf(range(300).subList(5, 300)));
+    }
+
+    @Test
+    void shouldPullBodiesLargerThanItsMemoryBesideAFullQueue() throws Exception {
+        Node old = start("old", "").declare("full", "q");
+        Node node = start("new", """
+                limits: {connection-memory: 4MiB}
+                address-settings: [{match: full, max-messages: 1, address-full-policy: block}]
+                """ + link("federations", old.port(), "queues: [full, q], consumer-window-size: 1MiB")).declare("full", "q");
+        node.consume("full", 1, false);
+        for (int i = 0; i < 3; i++) {
+            old.channel.basicPublish("", "full", null, new byte[5 << 20]);
         }
-        node.consume("c", 1, true).awaitInOrder(1);
+        node.awaitLink("full", BridgeState.NO_CREDIT);
+
+        old.channel.basicPublish("", "q", null, new byte[5 << 20]);
+        old.publish("q", 1, 50);
+
+        node.consume("q", 10, true).awaitInOrder(50);
     }
 
     @Test
     void shouldSkipAnOversizedMessageAndMoveMoreThanFitsInMemory() throws Exception {
         Node old = start("old", "").declare("q", "back");
         old.channel.basicPublish("", "q", null, new byte[1 << 20]);
-        Node node = start("new", "limits: {connection-memory: 4MiB}\n" + link("federations", old.port(), "queues: [q]")
+        Node node = start("new", "limits: {connection-memory: 4MiB, max-message-size: 1000KiB}\n" + link("federations", old.port(), "queues: [q]")
                 + link("bridges", old.port(), "queues: [back], forward: always").replace("name: link", "name: out"))
                 .declare("q");
         BlockingQueue<Integer> sizes = new LinkedBlockingQueue<>();
         node.channel.basicConsume("q", true, (_, delivery) -> sizes.add(delivery.getBody().length), _ -> {});
         eventually(() -> assertThat(node.broker.links().stream().flatMap(each -> each.links().stream()))
                 .anyMatch(link -> link.state() == BridgeState.REFUSED
-                        && link.toString().contains("limits.connection-memory")));
+                        && link.toString().contains("size limit")));
 
         int limit = (4 << 20) / 5;
         for (int i = 0; i < 8; i++) {
