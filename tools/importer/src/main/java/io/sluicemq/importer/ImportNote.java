@@ -60,11 +60,11 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
 
     /** RabbitMQ's shovels and upstreams are parameters. */
     private static final Pattern LINK = Pattern.compile(
-            "(?s)(.*/)?(parameters|bridge|federation|(up|down)stream|networkConnector|amqp-connection)(\\[[^]]*])?");
+            "(?s)(.*/)?(parameters|bridge|federation|(up|down)stream|networkConnector|amqp-connection)");
 
     /** Orders by impact. Within that, a dropped link comes first, then other dropped settings, then approximations. */
     static final Comparator<ImportNote> MOST_IMPORTANT_FIRST = Comparator.comparing(ImportNote::impact)
-            .thenComparing(ImportNote::kind).thenComparing(note -> !LINK.matcher(note.setting).matches());
+            .thenComparing(ImportNote::kind).thenComparing(note -> !LINK.matcher(note.names()).matches());
 
     /** Ranks the note by the name of its setting; the names of resources in brackets do not count. */
     public Impact impact() {
@@ -74,8 +74,12 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
         if (reason.startsWith(WIDER_ACCESS)) {
             return Impact.ACCESS;
         }
-        String names = setting.replaceAll("\\[.*?]|^broker(\\[.*?])?/", "");
-        return AFFECTS_MESSAGES.matcher(names).find() ? Impact.MESSAGES : Impact.BEHAVIOR;
+        return AFFECTS_MESSAGES.matcher(names()).find() ? Impact.MESSAGES : Impact.BEHAVIOR;
+    }
+
+    /** Returns the path without the names of resources, which may themselves contain brackets. */
+    private String names() {
+        return setting.replaceAll("(?s)\\[.*?](?=/|$)", "").replaceFirst("^broker/", "");
     }
 
     /** {@code broker.xml:12: unsupported: ha-policy: …}. */

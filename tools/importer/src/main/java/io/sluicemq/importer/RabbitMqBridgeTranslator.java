@@ -181,10 +181,13 @@ final class RabbitMqBridgeTranslator {
                 node.approximated("no policy federates a queue or exchange of this file; list them in the entry");
             }
             SourceNode value = node.get("value");
-            value.refuse("exchange", "an exchange must have the same name on both brokers");
+            // Tools write an empty text for a name that is not set.
+            if (!value.text("exchange", "").isEmpty()) {
+                value.refuse("exchange", "an exchange must have the same name on both brokers; the parameters API allows another");
+            }
             if (!link.queues.included.isEmpty()) {
-                value.find("queue")
-                        .ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
+                value.find("queue").filter(queue -> !queue.text().isEmpty())
+.ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
             }
             SettingMapping.apply(UPSTREAM, value, link.options);
             link.addTo(config);

@@ -30,7 +30,7 @@ final class SkippedSettingReasons {
                     + "|shutdownHooks|useShutdownHook|configuration-file-refresh-period|start", NOT_NEEDED,
                     "tunes the process or the network of the source broker"),
             row("name|id|brokerName|brokerId|description|metadata|tags|(rabbit|rabbitmq|product)_(version|name)"
-                    + "|rabbitmq_definition_format|original_(vhost|cluster)_name|explanation", NOT_NEEDED,
+                    + "|rabbitmq_definition_format|cluster_name|original_(vhost|cluster)_name|explanation", NOT_NEEDED,
                     "describes the source broker"),
             row("(tcp_listen_options|num_acceptors|log|raft|quorum_queue|classic_queue)\\..*|collect_statistics.*|queue_index_.*",
                     NOT_NEEDED, "tunes the process or the storage of the source broker"),
@@ -40,7 +40,8 @@ final class SkippedSettingReasons {
             row("(management\\.)?load_definitions|definitions\\..*", UNSUPPORTED,
                     "pass the definitions file as another argument"),
             row("DOCTYPE", UNSUPPORTED, "the DTD is not read, so its entities and default values are missing"),
-            row("default_queue_type", NOT_NEEDED, "imported queues keep their type; others are classic by default"),
+            row("default_queue_type", UNSUPPORTED,
+ "imported queues keep their type; for others, set default_queue_type of the virtual host through the HTTP API"),
             row("federation-upstream(-set)?", UNSUPPORTED, "no imported upstream and declared name match the policy"),
             row("global_parameters", NOT_NEEDED, "SluiceMQ has no global parameters"),
             row("(any|multi)castPrefix", NOT_NEEDED,

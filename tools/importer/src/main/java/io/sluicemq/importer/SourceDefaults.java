@@ -46,6 +46,10 @@ final class SourceDefaults {
             collect_statistics_interval=5000 queue_leader_locator=client-local num_acceptors.tcp=10 log.console=false
             log.console.level=info log.file.level=info auth_backends.1=internal vm_memory_high_watermark.relative=0.6
             tcp_listen_options.backlog=128 tcp_listen_options.nodelay=true proxy_protocol=false reverse_dns_lookups=false
+            src-predeclared=false dest-predeclared=false reconnect-delay=1 reconnect-delay=5 queue=
+            mqtt.exchange=amq.topic mqtt.vhost=/ mqtt.prefetch=10 stomp.default_vhost=/ stomp.implicit_connect=false
+            prometheus.tcp.port=15692 management.rates_mode=basic ssl_handshake_timeout=5000 num_acceptors.ssl=10
+            channel_operation_timeout=15000 queue_index_embed_msgs_below=4096 ssl_options.verify=verify_none
             """;
 
     private static final Set<String> ALL =

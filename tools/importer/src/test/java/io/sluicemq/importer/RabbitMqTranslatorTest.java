@@ -193,4 +193,21 @@ class RabbitMqTranslatorTest extends ImportFixture {
         convert("rabbitmq.conf", "heartbeat = 1\nheartbeat");
         assertFailed("rabbitmq.conf:2: error: expected KEY = VALUE");
     }
+
+    @Test
+    void shouldRankADroppedShovelFirstWhateverItsNameAndAcceptUnsetOptions() throws IOException {
+        convert("definitions.json", """
+                {"exchanges": [{"name": "lvc", "type": "x-lvc"}], "queues": [{"name": "q"}],
+                 "policies": [{"name": "p", "pattern": "^q", "definition": {"federation-upstream": "up"}}],
+                 "parameters": [
+                  {"component": "federation-upstream", "name": "up",
+                   "value": {"uri": "amqp://u:p@h", "exchange": "", "queue": "", "reconnect-delay": 5}},
+                  {"component": "shovel", "name": "a[1]", "value": {"src-uri": "amqp://", "dest-uri": "amqp://"}}]}
+                """, "rabbitmq.conf", "mqtt.vhost = /\ncluster_name = a\ndefault_queue_type = quorum\n");
+
+        assertThat(result.yaml()).contains("federations:").doesNotContain("remote-address");
+        assertThat(report().getFirst()).contains("parameters[a[1]]");
+        assertThat(report()).noneMatch(line -> line.contains("parameters[up]") || line.contains("mqtt.vhost"));
+        assertReported("rabbitmq.conf:2: not needed", "rabbitmq.conf:3: unsupported");
+    }
 }

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.clients.StompClient;
 import io.sluicemq.importer.ConfigImporter;
 import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.Connection;
@@ -18,6 +20,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -308,6 +311,10 @@ class ImportedConfigurationTest extends LinkedBrokers {
         String server = "://127.0.0.1:" + node.port();
         closing(CoreClient.ARTEMIS.connect(node.port(), "any", "thing", Map.of())).start();
         closing(new ActiveMQConnectionFactory("tcp" + server).createConnection("any", "")).start();
+        closing(new StompClient(node.port(), Duration.ofSeconds(30), "login", "any", "passcode", "thing")).subscribe("s", "/queue/q");
+        RawMqttClient mqtt = closing(new RawMqttClient(node.port(), 5, Duration.ofSeconds(30)));
+        mqtt.connect("", true, "", null, "any", "thing");
+        mqtt.subscribe("t", 0, "");
         var connection = closing(Client.create()).connect("127.0.0.1", node.port(),
                 new ConnectionOptions().user("any").password("thing"));
         var first = connection.openReceiver("new").openFuture().get();
