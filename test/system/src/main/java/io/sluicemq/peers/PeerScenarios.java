@@ -74,6 +74,7 @@ final class PeerScenarios {
         if (peer.protocol().equals("amqp-0-9-1")) {
             // The configuration reader refuses these entries.
             List.of("bridge, always-async", "bridge, auto", "on-demand is refused").forEach(all::remove);
+            all.put("paused federation keeps its source in use", this::pause);
             all.put("federation of a topic", this::federateTopic);
         }
         return all;
@@ -108,6 +109,22 @@ final class PeerScenarios {
             for (int i = 0; i < MESSAGES - 50; i++) {
                 next(link, upstream);
             }
+        }
+    }
+
+    private void pause() throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri("amqp://127.0.0.1:" + peer.port());
+        try (Connection remote = factory.newConnection();
+                BridgedBroker link = new BridgedBroker(peer, "federations", "guest", "queues: [paused]")) {
+            var channel = remote.createChannel();
+            channel.queueDeclare("paused", true, false, true, Map.of("x-expires", 600_000));
+            send(link.remote, peer.queueAddress("paused"));
+            JMSConsumer consumer = consumer(link.local, "paused");
+            link.awaitStatus(status -> assertThat(status.links())
+                    .anyMatch(each -> each.state() == BridgeState.NO_CAPACITY && each.messages() > 0));
+            assertThat(channel.consumerCount("paused")).isPositive();
+            expect(link, consumer, index -> true);
         }
     }
 

@@ -162,7 +162,7 @@ class Amqp091LinkTest extends LinkedBrokers {
         Node old = start("old", "").declare("full", "q");
         Node node = start("new", """
                 limits: {connection-memory: 4MiB}
-                address-settings: [{match: full, max-messages: 1, address-full-policy: block}]
+                address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]
                 """ + link("federations", old.port(), "queues: [full, q], consumer-window-size: 1MiB")).declare("full", "q");
         node.consume("full", 1, false);
         for (int i = 0; i < 3; i++) {
