@@ -6,6 +6,7 @@ import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.FederatedResources;
 import io.sluicemq.api.topology.PublishDestination;
 import java.time.Duration;
+import java.util.Objects;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param key identifies the entry on this broker across restarts: the name, plus the node of a peer's entry
  * @param addressTemplate maps the initiator's queue names to the other broker's; null for the default
  * @param inDoubtTimeout null for no limit
+ * @param remoteUser the name with which the link logs in; empty if it has none
  */
 record BridgeEntry(
         String name,
@@ -24,11 +26,11 @@ record BridgeEntry(
         @Nullable String addressTemplate,
         Duration maxRetryInterval,
         @Nullable Duration inDoubtTimeout,
-        boolean pullsAlways, @Nullable FederatedResources federated) {
+        boolean pullsAlways, @Nullable FederatedResources federated, String remoteUser) {
 
     BridgeEntry(String name, String key, boolean configuredHere, BridgePolicy policy, @Nullable String addressTemplate,
             Duration maxRetryInterval, @Nullable Duration inDoubtTimeout) {
-        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false, null);
+        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false, null, "");
     }
 
     static final String PLACEHOLDER = "{name}";
@@ -55,7 +57,8 @@ record BridgeEntry(
         }
         return new BridgeEntry(
                 config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
-                config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.pullsAlways(), config.federated());
+                config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.pullsAlways(), config.federated(),
+ Objects.requireNonNullElse(config.peer().user(), ""));
     }
 
     /** Returns the entry for the shard with this name. Its key does not depend on which side connects. */

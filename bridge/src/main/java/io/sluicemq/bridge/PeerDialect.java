@@ -83,8 +83,4 @@ enum PeerDialect {
     boolean isUnroutable(@Nullable DeliveryState outcome) {
         return this == RABBITMQ && outcome instanceof Released;
     }
-
-    boolean acceptsOtherUserIds() {
-        return this != RABBITMQ;
-    }
 }

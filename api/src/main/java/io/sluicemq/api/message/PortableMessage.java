@@ -45,6 +45,12 @@ public record PortableMessage(
     /** The annotation that holds the additional routing keys as a List of Strings. */
     public static final String CC = "x-cc";
 
+    /** The prefix of a header that the target protocol cannot carry under its own name. */
+    public static final String HEADER_PREFIX = "x-opt-header.";
+
+    private static final List<String> INTERPRETED_PREFIXES =
+            List.of("x-opt-jms-", "x-opt-delivery-", "x-opt-routing-type", "x-opt-sluice-");
+
     /** The standard message properties and their value types. */
     public enum Property {
         /** String, UUID, {@link io.sluicemq.api.value.Binary} or {@link io.sluicemq.api.value.UnsignedLong}. */
@@ -118,11 +124,11 @@ public record PortableMessage(
 
     /**
      * Returns the headers for a protocol without annotations, in a new map. They include the annotations, such as an
-     * AMQP 0-9-1 header {@code x-request-id}, except those that a receiver may ignore (AMQP 1.0 §3.2.10).
+     * AMQP 0-9-1 header {@code x-request-id}, except those that the broker has already acted on.
      */
     public Map<String, @Nullable Object> headersWithAnnotations() {
         Map<String, @Nullable Object> all = new LinkedHashMap<>(annotations);
-        all.keySet().removeIf(name -> name.startsWith("x-opt-"));
+        all.keySet().removeIf(name -> INTERPRETED_PREFIXES.stream().anyMatch(name::startsWith));
         all.putAll(headers);
         return all;
     }

@@ -228,7 +228,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
                 content,
                 header.isPersistent(),
                 header.priority(),
-                header.ttlMillis(),
+                header.ttlMillis(loop().currentTimeMillis()),
                 connection.session());
         Object deliveryTime = header.headers().get(JmsRules.QPID_DELIVERY_TIME);
         message.notBefore(JmsRules.deliverAt(deliveryTime, loop().currentTimeMillis()));

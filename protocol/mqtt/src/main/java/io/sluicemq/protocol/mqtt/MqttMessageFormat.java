@@ -13,6 +13,7 @@ import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.api.value.ValueText;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.conversion.BodyDecoder;
 import io.sluicemq.protocol.common.conversion.BodyEncoder;
@@ -24,9 +25,11 @@ import io.sluicemq.protocol.common.conversion.QpidBodyCodec;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsMessageIds;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +53,13 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
 
     /** Some clients close the connection when they receive a control character or a non-character. */
     private static final Pattern DISALLOWED = Pattern.compile("[\\p{Cc}\\p{Cs}\\p{IsNoncharacter_Code_Point}]");
+
+    /** The user properties for standard properties. Any publisher can set them, so the user ID has none. */
+    private static final Map<Property, String> USER_PROPERTIES = new EnumMap<>(Map.of(
+            Property.MESSAGE_ID, "x-message-id", Property.SUBJECT, "x-subject",
+            Property.CONTENT_ENCODING, "x-content-encoding", Property.CREATION_TIME, "x-creation-time",
+            Property.GROUP_ID, JmsRules.GROUP_ID, Property.GROUP_SEQUENCE, JmsRules.GROUP_SEQUENCE,
+            Property.REPLY_TO_GROUP_ID, "x-reply-to-group-id"));
 
     private static final ForeignMessageCache<byte[]> FOREIGN = new ForeignMessageCache<>(
             MqttMessageFormat::fromPortable);
@@ -175,12 +185,20 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
             out.writeByte(PacketProperties.PAYLOAD_FORMAT).writeByte(1);
         }
         writeStrings(out, PacketProperties.CONTENT_TYPE, content.contentType());
+        Map<String, @Nullable Object> headers = source.headersWithAnnotations();
+        USER_PROPERTIES.forEach((property, name) -> headers.putIfAbsent(name, source.get(property)));
+        if (source.jmsPriority() != PortableMessage.DEFAULT_JMS_PRIORITY) {
+            headers.putIfAbsent("x-priority", source.priority());
+        }
+        DeadLetterHeaders.write(source.deaths(), headers::put);
         if (source.text(Property.REPLY_TO) instanceof String address) {
             boolean topic = source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte kind && kind == 1;
             QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, topic);
             if (route.exchange().equals(TOPIC_EXCHANGE)) {
                 writeStrings(out, PacketProperties.RESPONSE_TOPIC, TopicNames.toName(route.key()));
-            }
+            } else {
+ headers.putIfAbsent("x-reply-to", address);
+}
         }
         if (source.get(Property.CORRELATION_ID) instanceof Object id) {
             byte[] data = id instanceof Binary binary
@@ -190,7 +208,7 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
                 DataTypeCodec.writeBinary(out.writeByte(PacketProperties.CORRELATION_DATA), data);
             }
         }
-        writeUserProperties(out, source.headersWithAnnotations());
+        writeUserProperties(out, headers);
         // Two messages with the same ID only exchange their packet identifiers, which QoS 1 allows.
         long id = message.publishedMillis() * 31 + Arrays.hashCode(message.header());
         byte[] header = header(message.durable() ? 1 : 0, false, 0, id | 1, ByteBufUtil.getBytes(out));
@@ -199,13 +217,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
 
     private static void writeUserProperties(ByteBuf out, Map<String, @Nullable Object> headers) {
         headers.forEach((name, value) -> {
-            Object field = value instanceof Instant time
-                    ? (Object) time.toEpochMilli()
-                    : FieldValueConverter.toField(value, 1);
-            if (field instanceof String || field instanceof Number || field instanceof Boolean) {
-                writeStrings(out, PacketProperties.USER, name, field.toString());
-            } else if (field instanceof UnsignedInteger number) {
-                writeStrings(out, PacketProperties.USER, name, Long.toString(number.value()));
+            if (ValueText.of(value) instanceof String text) {
+                writeStrings(out, PacketProperties.USER, name, DISALLOWED.matcher(text).find() ? ValueText.json(text) : text);
             }
         });
     }

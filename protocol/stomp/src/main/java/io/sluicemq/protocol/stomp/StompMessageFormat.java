@@ -10,6 +10,7 @@ import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.api.value.ValueText;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.conversion.BodyDecoder;
 import io.sluicemq.protocol.common.conversion.BodyEncoder;
@@ -176,6 +177,9 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         }
         Map<String, @Nullable Object> headers = applicationHeaders(header);
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
+        if (headers.get("app-id") instanceof String id) {
+ annotations.put(PortableMessage.APP_ID, id);
+}
         return new PortableMessage(
                 priority(header), properties, annotations, headers, message.deaths(), new Body.Data(message.body()));
     }
@@ -203,7 +207,8 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(source);
         Map<String, String> headers = new LinkedHashMap<>();
         source.headersWithAnnotations()
-                .forEach((name, value) -> put(headers, name, RESERVED.contains(name) ? null : value));
+                .forEach((name, value) -> put(headers, RESERVED.contains(name) ? PortableMessage.HEADER_PREFIX + name : name, value));
+        put(headers, "x-reply-to-group-id", source.get(Property.REPLY_TO_GROUP_ID));
         TEXT_PROPERTIES.forEach((property, name) -> put(headers, name, source.get(property)));
         put(headers, "content-type", content.contentType());
         put(headers, "correlation-id", JmsMessageIds.correlationId(source.get(Property.CORRELATION_ID)));
@@ -211,6 +216,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         put(headers, "persistent", message.durable() ? true : null);
         put(headers, "expires", source.get(Property.EXPIRY_TIME));
         if (message.ttlMillis() != Message.NO_TTL && !headers.containsKey("expires")) {
+            put(headers, PortableMessage.HEADER_PREFIX + "expiration", headers.get("expiration"));
             put(headers, "expiration", message.ttlMillis());
         }
         if (!headers.containsKey("app-id")) {
@@ -237,15 +243,10 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
                 content.body());
     }
 
-    /** Adds a header as text. Null, and a list or a table, are omitted. */
+    /** Adds a header as text, unless it is null. */
     private static void put(Map<String, String> headers, String name, @Nullable Object value) {
-        switch (value instanceof Instant ? value : FieldValueConverter.toField(value, 1)) {
-            case null -> { /* omitted */ }
-            case List<?> _,Map<?, ?> _ -> { /* omitted */ }
-            case Instant time -> headers.put(name, Long.toString(time.toEpochMilli()));
-            case Binary binary -> headers.put(name, Base64.getEncoder().encodeToString(binary.bytes()));
-            case UnsignedInteger number -> headers.put(name, Long.toString(number.value()));
-            case Object other -> headers.put(name, other.toString());
+        if (ValueText.of(value) instanceof String text) {
+            headers.put(name, text);
         }
     }
 

@@ -126,6 +126,12 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
         return ttl > 0 ? Math.min(ttl, Long.MAX_VALUE / 2) : Message.NO_TTL;
     }
 
+    /** Returns the time-to-live or, without one, the time that remains until the expiration. */
+    public long ttlMillis(long nowMillis) {
+        long expiration = ttlMillis() == Message.NO_TTL ? timeMillis("expiration") : 0;
+        return expiration > 0 ? Math.clamp(expiration - nowMillis, 0, Long.MAX_VALUE / 2) : ttlMillis();
+    }
+
     public @Nullable String group() {
         return headers().get(JmsRules.GROUP_ID) instanceof String group ? group : null;
     }

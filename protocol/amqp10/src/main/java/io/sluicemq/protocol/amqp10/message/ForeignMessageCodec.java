@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.message;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;
@@ -20,17 +21,19 @@ public final class ForeignMessageCodec {
      * Prepares the encoder for a delivery. Annotations without the prefix {@code x-} are reserved (§3.2.10) and omitted.
      *
      * @param to replaces the message's address (§3.2.4), unless it is null
-     * @param keepUserId false if the peer rejects the user-id of another user
+     * @param rabbitMqUser the link's user if the peer is RabbitMQ, and otherwise null. RabbitMQ rejects the user-id of
+     *     another user, and ends the session if the value of an annotation has a descriptor.
      */
     public static void encode(
-            Delivery delivery, List<String> path, @Nullable String to, boolean keepUserId, long nowMillis,
+            Delivery delivery, List<String> path, @Nullable String to, @Nullable String rabbitMqUser, long nowMillis,
             Amqp10MessageEncoder encoder) {
         encoder.prepare(delivery, nowMillis).rewriteHead((head, out) -> {
             int annotations = skip(head, 0, MessageSectionCode.HEADER);
             int properties = skip(head, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
             out.copy(head, 0, annotations).section(MessageSectionCode.MESSAGE_ANNOTATIONS);
             int map = out.open(Amqp10TypeCode.MAP_32);
-            int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, out);
+            int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, rabbitMqUser == null, out);
+ boolean keepUserId = rabbitMqUser == null || hasUserId(head, rabbitMqUser);
             out.symbol(PATH).string(CommaSeparatedList.join(path)).close(map, kept + 2);
             int rest = keepUserId && to == null ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
             if (to != null) {
@@ -69,14 +72,35 @@ public final class ForeignMessageCodec {
                 : at;
     }
 
-    private static int copyAnnotations(byte[] head, int section, Amqp10ValueWriter out) {
-        return Amqp10MessageEncoder.copyEntries(head, EncodedValueReader.end(head, section + 1), (bytes, at) -> {
-            boolean symbol = Amqp10TypeCode.isSymbol(EncodedValueReader.code(bytes, at));
-            String key = symbol ? EncodedValueReader.text(bytes, at) : "";
+    private static boolean hasUserId(byte[] head, String user) {
+        int properties = skip(head, skip(head, 0, MessageSectionCode.HEADER), MessageSectionCode.MESSAGE_ANNOTATIONS);
+        int at = skip(head, properties, MessageSectionCode.PROPERTIES) == properties
+                ? -1
+                : EncodedValueReader.field(head, EncodedValueReader.end(head, properties + 1), MessageSectionCode.USER_ID);
+        return at >= 0 && !user.isEmpty() && user.equals(JmsRules.userName(Amqp10ValueDecoder.decode(head, at)));
+    }
+
+    /** Returns the number of keys and values that it has written. */
+    private static int copyAnnotations(byte[] head, int section, boolean keepDescriptors, Amqp10ValueWriter out) {
+        int map = EncodedValueReader.end(head, section + 1);
+        int at = EncodedValueReader.firstItem(head, map);
+        int kept = 0;
+        for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
+            int value = EncodedValueReader.end(head, at);
+            int end = EncodedValueReader.end(head, value);
+            String key = Amqp10TypeCode.isSymbol(EncodedValueReader.code(head, at)) ? EncodedValueReader.text(head, at) : "";
             // The delay has already elapsed on this broker.
-            return key.startsWith("x-") && !key.equals(PATH)
-                    && !EncodedValueReader.isText(bytes, at, Amqp10MessageParser.DELIVERY_DELAY);
-        }, out);
+            if (key.startsWith("x-") && !key.equals(PATH) && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY)) {
+                out.copy(head, at, value);
+                while (!keepDescriptors && EncodedValueReader.code(head, value) == Amqp10TypeCode.DESCRIBED) {
+                    value = EncodedValueReader.end(head, value + 1);
+                }
+                out.copy(head, value, end);
+                kept += 2;
+            }
+            at = end;
+        }
+        return kept;
     }
 
     /** Creates the local message. Its path ends with {@code peerNode}, because the peer does not add itself. */

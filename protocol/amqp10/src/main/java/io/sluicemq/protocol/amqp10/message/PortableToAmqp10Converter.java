@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 final class PortableToAmqp10Converter {
 
     /** The annotation prefix for list and map headers, which application-properties cannot hold (§3.2.5). */
-    static final String HEADER_PREFIX = "x-opt-header.";
+    static final String HEADER_PREFIX = PortableMessage.HEADER_PREFIX;
 
     private static final Property[] PROPERTIES = Property.values();
     private static final byte[] NO_BYTES = {};
@@ -45,7 +45,9 @@ final class PortableToAmqp10Converter {
         out.symbol("x-exchange").string(message.exchange());
         out.symbol("x-routing-key").string(message.routingKey());
         for (Map.Entry<String, @Nullable Object> annotation : portable.annotations().entrySet()) {
-            out.symbol(annotation.getKey()).value(annotation.getValue());
+            String name = annotation.getKey();
+            boolean taken = name.equals("x-exchange") || name.equals("x-routing-key");
+            out.symbol(taken ? HEADER_PREFIX + name : name).value(annotation.getValue());
             items += 2;
         }
         for (Map.Entry<String, @Nullable Object> header : portable.headers().entrySet()) {

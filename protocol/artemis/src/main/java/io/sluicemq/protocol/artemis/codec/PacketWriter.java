@@ -5,9 +5,11 @@ import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
+import io.sluicemq.api.value.Described;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.api.value.ValueText;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -160,6 +162,7 @@ public final class PacketWriter {
             case CodePoint(int code) when Character.isBmpCodePoint(code) -> int8(CoreValueType.CHAR).int16(code);
             case UnsignedInteger number -> value(number.value(), inStream);
             case UnsignedLong(long bits) when bits >= 0 -> value(bits, inStream);
+            case Described described -> value(described.value(), inStream);
             case Instant time -> value(time.toEpochMilli(), inStream);
             default -> inStream
                     ? int8(CoreValueType.STRING).nullableString(textOf(value))
@@ -168,10 +171,6 @@ public final class PacketWriter {
     }
 
     private static String textOf(@Nullable Object value) {
-        return switch (value) {
-            case Symbol symbol -> symbol.name();
-            case CodePoint(int code) when Character.isValidCodePoint(code) -> Character.toString(code);
-            case null, default -> String.valueOf(value);
-        };
+        return String.valueOf(ValueText.of(value));
     }
 }

@@ -95,13 +95,11 @@ final class CoreConverter {
 
     static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {
         Map<String, @Nullable Object> properties = new LinkedHashMap<>();
-        BiConsumer<String, @Nullable Object> copy = (name, value) -> {
-            if (!name.startsWith("x-opt-") && !INTERNAL.contains(name) && properties.size() < MAX_PROPERTIES) {
+        portable.headersWithAnnotations().forEach((name, value) -> {
+            if (!INTERNAL.contains(name) && properties.size() < MAX_PROPERTIES) {
                 properties.put(name, value);
             }
-        };
-        portable.annotations().forEach(copy);
-        portable.headers().forEach(copy);
+        });
         portable.properties().forEach((property, value) -> {
             if (NAMES.get(property) instanceof String name) {
                 properties.put(name, value instanceof Binary ? value : value.toString());
@@ -135,17 +133,18 @@ final class CoreConverter {
         return message.exchange().isEmpty() ? CoreHeader.ANYCAST : CoreHeader.MULTICAST;
     }
 
-    /** An ID that is not a UUID moves to a property and is replaced by an alias. */
+    /** An ID that is not a time-based UUID moves to a property and is replaced by an alias. */
     private static @Nullable UUID toUuid(
             Message message, PortableMessage portable, Map<String, @Nullable Object> properties) {
         Object id = portable.get(Property.MESSAGE_ID);
         if (id == null) {
             return null;
         }
-        if (!MessageIdAliases.isUuid(id)) {
+        UUID alias = MessageIdAliases.aliasOf(id, portable.get(Property.REPLY_TO) != null, message.address());
+        if (!MessageIdAliases.isUuid(id) || !MessageIdAliases.timeBased(alias).equals(alias)) {
             properties.put(NATIVE_MESSAGE_ID, id);
         }
-        return MessageIdAliases.aliasOf(id, portable.get(Property.REPLY_TO) != null, message.address());
+        return alias;
     }
 
     /** Adds the original ID to a reply that is correlated by an alias, so that a restart or a bridge keeps it. */

@@ -69,7 +69,8 @@ public final class MessageIdAliases {
         return new UUID((high & ~0xF000L) | 0x1000L, VARIANT | (low << 2 >>> 2));
     }
 
-    private static UUID timeBased(UUID uuid) {
+    /** Returns a UUID as a Core client shows it. */
+    public static UUID timeBased(UUID uuid) {
         return timeBased(uuid.getMostSignificantBits(), uuid.getLeastSignificantBits());
     }
 

@@ -147,7 +147,13 @@ public final class OpenWireConverter {
 
     private static Map<String, @Nullable Object> headers(PortableMessage source, JmsMessageType type) {
         Map<String, @Nullable Object> headers = source.headersWithAnnotations();
-        boolean typeSuffices = type != JmsMessageType.BYTES || JmsMessageType.declaredBy(source) != null;
+        String contentType = source.text(Property.CONTENT_TYPE);
+        boolean typeSuffices = switch (type) {
+            case TEXT -> "text/plain".equals(contentType);
+            case BYTES -> JmsMessageType.declaredBy(source) != null && "application/octet-stream".equals(contentType);
+            case OBJECT -> true;
+            case MESSAGE, MAP, STREAM -> false;
+        };
         HEADERS.forEach((property, name) -> {
             if (source.text(property) instanceof String text && !(property == Property.CONTENT_TYPE && typeSuffices)) {
                 headers.put(name, text);
