@@ -6,6 +6,7 @@ import org.apache.activemq.artemis.core.config.impl.ConfigurationImpl;
 import org.apache.activemq.artemis.core.deployers.impl.FileConfigurationParser;
 import org.apache.activemq.artemis.core.security.CheckType;
 import org.apache.activemq.artemis.core.security.Role;
+import org.apache.activemq.artemis.core.server.ActiveMQServer;
 import org.apache.activemq.artemis.core.server.embedded.EmbeddedActiveMQ;
 import org.apache.activemq.artemis.core.settings.impl.AddressFullMessagePolicy;
 import org.apache.activemq.artemis.core.settings.impl.AddressSettings;
@@ -35,6 +36,10 @@ final class ArtemisPeer implements PeerBroker {
                 .addAcceptorConfiguration("amqp",
                         "tcp://127.0.0.1:0?protocols=AMQP,CORE;amqpMinLargeMessageSize=-1");
         broker.setConfiguration(config).setSecurityManager(new GuestOnly()).start();
+    }
+
+    ActiveMQServer server() {
+        return broker.getActiveMQServer();
     }
 
     @Override
