@@ -9,7 +9,6 @@ import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.FederatedResources;
-import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
@@ -96,9 +95,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     @Override
     public void start(Attach response, @Nullable String localQueue) {
         if (federatedExchange() instanceof String local) {
-            interests = peer.operations().watchInterests(requireNonNull(route.linkQueue()), all -> subscribe(all.stream()
-                    .filter(each -> each.exchange().equals(local))
-                    .map(each -> new Amqp091Address(address.exchange(), each.key())).collect(Collectors.toSet())));
+            interests = peer.operations().watchInterests(requireNonNull(route.linkQueue()),
+                    all -> subscribe(all.stream()
+                            .filter(each -> each.exchange().equals(local))
+                            .map(each -> new Amqp091Address(address.exchange(), each.key()))
+                            .collect(Collectors.toSet())));
         } else if (route.linkQueue() instanceof BridgeQueueSpec topic) {
             interests = peer.operations().watchInterests(topic, all -> subscribe(all.stream()
                     .map(each -> new Amqp091Address(each.exchange(), each.key())).collect(Collectors.toSet())));
@@ -144,7 +145,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
             return;
         }
         int wanted = Math.max(0, handler.creditChange(0, messageBytes));
-        boolean unsuitable = holdsRefused || wanted >= 2 * prefetch || (prefetch > 1 && 2 * (wanted + storing) < prefetch);
+        boolean unsuitable =
+                holdsRefused || wanted >= 2 * prefetch || (prefetch > 1 && 2 * (wanted + storing) < prefetch);
         if (handler.wantsMessages() ? unsuitable : prefetch > 0) {
             replaceConsumer(handler.wantsMessages() ? Math.max(1, wanted) : 0);
         } else if (prefetch == 1 && wanted == 0 && stored.contains(lastTag)) {
@@ -193,7 +195,9 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
 
     @Override
     public String blockedOn() {
-        return producer.blockedReason() instanceof BlockedReason reason ? ConnectionReport.blockedOn(reason) : journalFull;
+        return producer.blockedReason() instanceof BlockedReason reason
+                ? ConnectionReport.blockedOn(reason)
+                : journalFull;
     }
 
     // ---- messages
@@ -303,7 +307,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
             key = Objects.requireNonNullElse(local.routingKey(), key);
         }
         return connection.client.codec().decode(new Content(exchange, key, received.properties(), received.body()),
- peer.node(), !(peer.entry().federated() instanceof FederatedResources upstream) || upstream.trustsUserId());
+                peer.node(),
+                !(peer.entry().federated() instanceof FederatedResources upstream) || upstream.trustsUserId());
     }
 
     /** The peer requeues a refused message when the link ends. */

@@ -58,7 +58,7 @@ record BridgeEntry(
         return new BridgeEntry(
                 config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
                 config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.pullsAlways(), config.federated(),
- Objects.requireNonNullElse(config.peer().user(), ""));
+                Objects.requireNonNullElse(config.peer().user(), ""));
     }
 
     /** Returns the entry for the shard with this name. Its key does not depend on which side connects. */

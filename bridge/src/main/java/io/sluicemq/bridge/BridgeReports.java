@@ -75,7 +75,7 @@ final class BridgeReports {
                         .collect(Collectors.toSet());
                 admin.queues(status.virtualHost()).stream()
                         .filter(queue -> !routed.contains(queue.name()))
-.filter(queue -> entry.federated() == null || entry.federated().includesQueue(queue.spec()))
+                        .filter(queue -> entry.federated() == null || entry.federated().includesQueue(queue.spec()))
                         .filter(queue -> isLinkable(queue)
                                 ? names.includes(queue.name(), queue.spec().address())
                                 : outgoing && collectsTopics(queue, entry))

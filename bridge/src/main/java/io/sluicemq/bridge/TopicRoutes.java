@@ -78,8 +78,8 @@ final class TopicRoutes {
                     interests.stream().map(BridgeInterest::exchange).distinct().filter(federated::includesExchange)
                             .collect(Collectors.toSet());
             bound.addAll(now);
-            bound.forEach(exchange -> peer.route(specOf(exchange), 
-peer.dialect().exchangeAddress(federated.upstreamExchange(exchange), ""), false)
+            bound.forEach(exchange -> peer.route(specOf(exchange),
+                    peer.dialect().exchangeAddress(federated.upstreamExchange(exchange), ""), false)
                     .setDemand(now.contains(exchange) ? demand(true) : null));
             bound.retainAll(now);
         });

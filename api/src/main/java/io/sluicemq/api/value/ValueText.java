@@ -81,7 +81,9 @@ public final class ValueText {
         while (special.find()) {
             special.appendReplacement(out, "");
             special.group().chars().forEach(unit -> out.append('\\')
-                    .append(unit == '"' || unit == '\\' ? Character.toString(unit) : "u" + HexFormat.of().toHexDigits((char) unit)));
+                    .append(unit == '"' || unit == '\\'
+                            ? Character.toString(unit)
+                            : "u" + HexFormat.of().toHexDigits((char) unit)));
         }
         return special.appendTail(out).append('"');
     }

@@ -27,8 +27,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +36,7 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     /** The weight and the body size, which the client reads before the properties (§4.2.6.1). */
     private static final int HEADER_PREFIX_BYTES = Short.BYTES + Long.BYTES;
     private static final int DELIVERY_BYTES = 512;
-    
+
     private interface Request {
         void run() throws IOException;
     }
@@ -174,7 +172,9 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
                 properties = properties.builder().userId(null).build(); // RabbitMQ would close the channel
             }
             unconfirmed.put(channel().getNextPublishSeqNo(),
-                    new Unconfirmed(fingerprint(content.routingKey(), properties, content.body(), content.body().length), new AtomicBoolean(),
+                    new Unconfirmed(
+                            fingerprint(content.routingKey(), properties, content.body(), content.body().length),
+                            new AtomicBoolean(),
                             confirmed));
             channel().basicPublish(content.exchange(), content.routingKey(), true, properties, content.body());
         });
@@ -183,15 +183,15 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     private static int fingerprint(String key, AMQP.BasicProperties properties, byte[] body, long bodyBytes) {
         CRC32C checksum = new CRC32C();
         if (bodyBytes <= BodyStore.THRESHOLD_BYTES) { // a larger body is discarded when it returns
- checksum.update(body);
-}
+            checksum.update(body);
+        }
         return Objects.hash(key, properties.getMessageId(), bodyBytes, checksum.getValue());
     }
 
     /** A return precedes its confirm but has no number. Marking every candidate can duplicate a message, but loses none. */
     private void onReturn(Return message) {
         int returned = fingerprint(message.getRoutingKey(), message.getProperties(), message.getBody(),
- connection.bodies.claim(channel().getChannelNumber(), message.getBody(), _ -> {}));
+                connection.bodies.claim(channel().getChannelNumber(), message.getBody(), _ -> {}));
         List<Unconfirmed> matching =
                 unconfirmed.values().stream().filter(each -> each.fingerprint == returned).toList();
         (matching.isEmpty() ? unconfirmed.values() : matching).forEach(each -> each.returned.set(true));

@@ -32,7 +32,6 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -85,7 +84,7 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
                 factory.setConnectionTimeout(timeoutMillis);
                 factory.setHandshakeTimeout(timeoutMillis);
                 factory.setRequestedFrameMax(READ_AHEAD_BYTES);
- factory.setMaxInboundMessageBodySize(READ_AHEAD_BYTES); // also limits a frame
+                factory.setMaxInboundMessageBodySize(READ_AHEAD_BYTES); // also limits a frame
                 Connection opened = factory.newConnection(new SameThreadExecutor(), "SluiceMQ " + name);
                 connection = opened;
                 post(listener::onOpened);

@@ -1,8 +1,6 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.peers.ConversionSample.ANNOTATION;
 import static io.sluicemq.peers.ConversionSample.BYTES;
-import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
 import static io.sluicemq.peers.ConversionSample.ID;
 import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
@@ -13,28 +11,14 @@ import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.math.BigDecimal;
-import java.nio.ByteBuffer;
-import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Date;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.apache.qpid.client.AMQConnectionURL;
 import org.apache.qpid.client.transport.ClientConnectionDelegate;
-import org.apache.qpid.transport.ClientDelegate;
 import org.apache.qpid.transport.Connection;
 import org.apache.qpid.transport.ConnectionSettings;
-import org.apache.qpid.transport.ConnectionStart;
-import org.apache.qpid.transport.ConnectionStartOk;
 import org.apache.qpid.transport.DeliveryProperties;
 import org.apache.qpid.transport.Header;
 import org.apache.qpid.transport.MessageAcceptMode;
@@ -92,7 +76,8 @@ final class Amqp010ConversionClient extends ConversionClient implements SessionL
         switch (name) {
             case "message-id" -> out.setMessageId((UUID) value);
             case "correlation-id" -> out.setCorrelationId(bytes(value));
-            case "reply-to" -> out.setReplyTo(new ReplyTo(value.equals(REPLY_TOPIC) ? "amq.topic" : "", (String) value));
+            case "reply-to" ->
+                out.setReplyTo(new ReplyTo(value.equals(REPLY_TOPIC) ? "amq.topic" : "", (String) value));
             case "content-type" -> out.setContentType((String) value);
             case "content-encoding" -> out.setContentEncoding((String) value);
             case "app-id" -> out.setAppId(bytes(value));
@@ -104,7 +89,8 @@ final class Amqp010ConversionClient extends ConversionClient implements SessionL
             case "expiration" -> delivery.setExpiration((Long) value);
             default -> out.setApplicationHeaders(Collections.singletonMap(withoutPrefix(name), value));
         }
-        session.messageTransfer("amq.topic", MessageAcceptMode.NONE, MessageAcquireMode.PRE_ACQUIRED, new Header(delivery, out), body);
+        session.messageTransfer("amq.topic", MessageAcceptMode.NONE, MessageAcquireMode.PRE_ACQUIRED,
+                new Header(delivery, out), body);
     }
 
     @Override

@@ -1,19 +1,12 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.peers.ConversionSample.ANNOTATION;
-import static io.sluicemq.peers.ConversionSample.BYTES;
-import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
-import static io.sluicemq.peers.ConversionSample.ID;
-import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
 import static io.sluicemq.peers.ConversionSample.TIME;
-import static io.sluicemq.peers.ConversionSample.expiryTime;
 import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
@@ -21,17 +14,11 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import java.io.IOException;
 import java.math.BigDecimal;
-import java.nio.ByteBuffer;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Date;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.UUID;
-import java.util.stream.Stream;
 
 /** RabbitMQ's Java client. */
 final class Amqp091ConversionClient extends ConversionClient {
@@ -44,7 +31,8 @@ final class Amqp091ConversionClient extends ConversionClient {
         super("AMQP 0-9-1");
         this.key = key;
         channel = connect(port).createChannel();
-        channel.basicConsume(queue, true, (_, delivery) -> inbox.add(read(delivery.getProperties(), delivery.getBody())), _ -> {});
+        channel.basicConsume(queue, true,
+                (_, delivery) -> inbox.add(read(delivery.getProperties(), delivery.getBody())), _ -> {});
     }
 
     static Connection connect(int port) throws Exception {
@@ -59,8 +47,10 @@ final class Amqp091ConversionClient extends ConversionClient {
     List<List<ConversionSample>> ownSamples() {
         Date time = Date.from(Instant.ofEpochMilli(TIME));
         return List.of(
-                fields("message-id", "correlation-id", "type", "reply-to", "content-type", "content-encoding", "app-id", "cluster-id"),
-                List.of(field("user-id", USER), field("delivery-mode", true), field("priority", 7), field("timestamp", time),
+                fields("message-id", "correlation-id", "type", "reply-to", "content-type", "content-encoding", "app-id",
+                        "cluster-id"),
+                List.of(field("user-id", USER), field("delivery-mode", true), field("priority", 7),
+                        field("timestamp", time),
                         timeToLive("expiration", Long::toString), named(HEADER + "JMSXGroupID", "sample"),
                         named(HEADER + "JMSXGroupSeq", 4711), named(HEADER + "x-table", Map.of("a", 1))),
                 typedHeaders(), nestedHeaders(),
@@ -94,8 +84,10 @@ final class Amqp091ConversionClient extends ConversionClient {
                 .with("type", in.getType()).with("reply-to", in.getReplyTo()).with("content-type", in.getContentType())
                 .with("content-encoding", in.getContentEncoding()).with("app-id", in.getAppId())
                 .with("cluster-id", in.getClusterId()).with("user-id", in.getUserId())
-                .with("delivery-mode", Integer.valueOf(2).equals(in.getDeliveryMode())).with("priority", in.getPriority())
-                .with("timestamp", in.getTimestamp()).with("expiration", in.getExpiration()).withAll(HEADER, in.getHeaders());
+                .with("delivery-mode", Integer.valueOf(2).equals(in.getDeliveryMode()))
+                .with("priority", in.getPriority())
+                .with("timestamp", in.getTimestamp()).with("expiration", in.getExpiration())
+                .withAll(HEADER, in.getHeaders());
     }
 
     @Override

@@ -5,7 +5,6 @@ import static io.sluicemq.peers.ConversionSample.BYTES;
 import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
 import static io.sluicemq.peers.ConversionSample.ID;
-import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
 import static io.sluicemq.peers.ConversionSample.TIME;
 import static io.sluicemq.peers.ConversionSample.expiryTime;
 import static io.sluicemq.peers.ConversionSample.field;
@@ -13,20 +12,12 @@ import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.math.BigDecimal;
-import java.nio.ByteBuffer;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Date;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.qpid.proton.amqp.Binary;
@@ -60,7 +51,8 @@ final class Amqp10ConversionClient extends ConversionClient {
 
     Amqp10ConversionClient(int port, String source, String target) throws Exception {
         super("AMQP 1.0");
-        var connection = client.connect("127.0.0.1", port, new ConnectionOptions().user(USER).password(USER).openTimeout(TIMEOUT_MILLIS));
+        var connection = client.connect("127.0.0.1", port,
+                new ConnectionOptions().user(USER).password(USER).openTimeout(TIMEOUT_MILLIS));
         ReceiverOptions receiving = new ReceiverOptions().creditWindow(1000);
         receiving.sourceOptions().capabilities("queue");
         receiver = connection.openReceiver(source, receiving).openFuture().get();
@@ -75,20 +67,28 @@ final class Amqp10ConversionClient extends ConversionClient {
                 Stream.of("message-id", "correlation-id").flatMap(name -> Stream.of(field(name, "sample").as("string"),
                         field(name, "s".repeat(300)).as("300 bytes"), field(name, ID).as("uuid"),
                         field(name, UnsignedLong.valueOf(4711)).as("ulong"), field(name, BYTES).as("binary"))).toList(),
-                fields("to", "subject", "reply-to", "content-type", "content-encoding", "group-id", "reply-to-group-id"),
-                List.of(field("group-sequence", 4711L), field("user-id", USER), field("durable", true), field("priority", (short) 7),
-                        field("creation-time", TIME), timeToLive("ttl", millis -> millis), expiryTime("absolute-expiry-time"),
+                fields("to", "subject", "reply-to", "content-type", "content-encoding", "group-id",
+                        "reply-to-group-id"),
+                List.of(field("group-sequence", 4711L), field("user-id", USER), field("durable", true),
+                        field("priority", (short) 7),
+                        field("creation-time", TIME), timeToLive("ttl", millis -> millis),
+                        expiryTime("absolute-expiry-time"),
                         named(ANNOTATION + "x-opt-string", "sample"), named(ANNOTATION + "x-opt-list", List.of("a", 1)),
-                        named(ANNOTATION + "x-opt-map", Map.of("a", 1)), named(ANNOTATION + "x-opt-array", new String[] {"a", "b"}),
-                        named(ANNOTATION + "x-opt-described", new UnknownDescribedType(Symbol.valueOf("example:type"), "sample")),
-                        named(ANNOTATION + "x-opt-nested", List.of(new UnknownDescribedType(Symbol.valueOf("example:type"), "a"))),
- named(FOOTER + "x-opt-hash", "sample")),
+                        named(ANNOTATION + "x-opt-map", Map.of("a", 1)),
+                        named(ANNOTATION + "x-opt-array", new String[] {"a", "b"}),
+                        named(ANNOTATION + "x-opt-described",
+                                new UnknownDescribedType(Symbol.valueOf("example:type"), "sample")),
+                        named(ANNOTATION + "x-opt-nested",
+                                List.of(new UnknownDescribedType(Symbol.valueOf("example:type"), "a"))),
+                        named(FOOTER + "x-opt-hash", "sample")),
                 typedHeaders(),
                 List.of(header("ubyte", UnsignedByte.valueOf("200")), header("ushort", UnsignedShort.valueOf("60000")),
                         header("uint", UnsignedInteger.MAX_VALUE), header("ulong", UnsignedLong.valueOf(4711)),
                         // The AMQP 0-10 client reads a uint64 as signed.
-header("ulong above 2^63", UnsignedLong.valueOf(-1)).arrivesAs("-1"), header("decimal", new Decimal64(396L << 53 | 125)),
-                        header("char", 'c'), header("timestamp", Date.from(Instant.ofEpochMilli(TIME))), header("uuid", ID),
+                        header("ulong above 2^63", UnsignedLong.valueOf(-1)).arrivesAs("-1"),
+                        header("decimal", new Decimal64(396L << 53 | 125)),
+                        header("char", 'c'), header("timestamp", Date.from(Instant.ofEpochMilli(TIME))),
+                        header("uuid", ID),
                         header("symbol", Symbol.valueOf("sample"))));
     }
 
@@ -116,8 +116,10 @@ header("ulong above 2^63", UnsignedLong.valueOf(-1)).arrivesAs("-1"), header("de
             case "absolute-expiry-time" -> out.setExpiryTime((Long) value);
             case String key when key.startsWith(ANNOTATION) ->
                 out.setMessageAnnotations(new MessageAnnotations(Map.of(Symbol.valueOf(withoutPrefix(key)), value)));
-            case String key when key.startsWith(FOOTER) -> out.setFooter(new Footer(Map.of(Symbol.valueOf(withoutPrefix(key)), value)));
-            default -> out.setApplicationProperties(new ApplicationProperties(Collections.singletonMap(withoutPrefix(name), value)));
+            case String key when key.startsWith(FOOTER) ->
+                out.setFooter(new Footer(Map.of(Symbol.valueOf(withoutPrefix(key)), value)));
+            default -> out.setApplicationProperties(
+                    new ApplicationProperties(Collections.singletonMap(withoutPrefix(name), value)));
         }
         out.setBody(new Data(new Binary(body)));
         byte[] encoded = new byte[4096];
@@ -138,16 +140,19 @@ header("ulong above 2^63", UnsignedLong.valueOf(-1)).arrivesAs("-1"), header("de
             in.decode(encoded, 0, encoded.length);
         }
         Object body = in.getBody() instanceof Data data ? data.getValue() : ((AmqpValue) in.getBody()).getValue();
-        return new Received(bytes(body)).with("message-id", in.getMessageId()).with("correlation-id", in.getCorrelationId())
+        return new Received(bytes(body)).with("message-id", in.getMessageId())
+                .with("correlation-id", in.getCorrelationId())
                 .with("to", in.getAddress()).with("subject", in.getSubject()).with("reply-to", in.getReplyTo())
                 .with("content-type", in.getContentType()).with("content-encoding", in.getContentEncoding())
                 .with("group-id", in.getGroupId()).with("reply-to-group-id", in.getReplyToGroupId())
                 .with("group-sequence", in.getGroupSequence()).with("user-id", textOrBytes(in.getUserId()))
-                .with("durable", in.isDurable()).with("priority", in.getPriority()).with("creation-time", in.getCreationTime())
+                .with("durable", in.isDurable()).with("priority", in.getPriority())
+                .with("creation-time", in.getCreationTime())
                 .with("ttl", in.getTtl()).with("absolute-expiry-time", in.getExpiryTime())
                 .withAll(ANNOTATION, in.getMessageAnnotations() == null ? null : in.getMessageAnnotations().getValue())
                 .withAll(FOOTER, in.getFooter() == null ? null : in.getFooter().getValue())
-                .withAll(HEADER, in.getApplicationProperties() == null ? null : in.getApplicationProperties().getValue());
+                .withAll(HEADER,
+                        in.getApplicationProperties() == null ? null : in.getApplicationProperties().getValue());
     }
 
     @Override

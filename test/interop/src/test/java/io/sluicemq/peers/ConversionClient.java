@@ -1,32 +1,16 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.peers.ConversionSample.ANNOTATION;
 import static io.sluicemq.peers.ConversionSample.BYTES;
-import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
-import static io.sluicemq.peers.ConversionSample.ID;
-import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
-import static io.sluicemq.peers.ConversionSample.TIME;
-import static io.sluicemq.peers.ConversionSample.expiryTime;
 import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
-import static io.sluicemq.peers.ConversionSample.timeToLive;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.math.BigDecimal;
-import java.nio.ByteBuffer;
-import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Date;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -90,7 +74,8 @@ abstract class ConversionClient {
 
     /** Returns the samples of all protocols whose headers have types. */
     static List<ConversionSample> typedHeaders() {
-        return List.of(named(HEADER + "type", "sample"), header("null", null), header("boolean", true), header("byte", (byte) -5),
+        return List.of(named(HEADER + "type", "sample"), header("null", null), header("boolean", true),
+                header("byte", (byte) -5),
                 header("short", (short) -300), header("int", -70_000), header("long", Long.MIN_VALUE),
                 header("float", 1.5f), header("double", 0.1), header("binary", BYTES),
                 header("string with a line break", "a\nb").arrivesAs("\"a\\u000ab\""));

@@ -28,8 +28,6 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Sends every property and header type between all pairs of protocols, and over a link to and from each peer. The results
@@ -45,10 +43,14 @@ class ConversionMatrixIT {
     private record Omission(String sample, String target, String reason) {}
 
     private static final List<Omission> OMISSIONS = List.of(
-            new Omission("header: null", "STOMP|MQTT 5", "The protocol has no null, and an empty string is another value."),
-            new Omission(".*(user-id|userID|VALIDATED_USER).*", "MQTT 5", "MQTT has no field that the broker validates, so any publisher could forge the user."),
-            new Omission("`to`", "(?!AMQP 1.0|to |from ).*|to .*0-9-1", "The protocol's destination field holds the address by which the message was routed."),
-            new Omission("footer.*", "(?!AMQP 1.0|to |from ).*|to .*0-9-1", "Only AMQP 1.0 has a footer. Its hashes and signatures describe the original encoding (§3.2.9)."));
+            new Omission("header: null", "STOMP|MQTT 5",
+                    "The protocol has no null, and an empty string is another value."),
+            new Omission(".*(user-id|userID|VALIDATED_USER).*", "MQTT 5",
+                    "MQTT has no field that the broker validates, so any publisher could forge the user."),
+            new Omission("`to`", "(?!AMQP 1.0|to |from ).*|to .*0-9-1",
+                    "The protocol's destination field holds the address by which the message was routed."),
+            new Omission("footer.*", "(?!AMQP 1.0|to |from ).*|to .*0-9-1",
+                    "Only AMQP 1.0 has a footer. Its hashes and signatures describe the original encoding (§3.2.9)."));
 
     @TempDir
     Path directory;
@@ -85,7 +87,8 @@ class ConversionMatrixIT {
             columns.remove(source.protocol);
             page.append("\n### From ").append(source.protocol).append("\n\n").append(row(columns.keySet()))
                     .append(row(Collections.nCopies(columns.size(), "---")));
-            IntStream.range(0, samples.size()).forEach(i -> page.append(row(columns.values().stream().map(cells -> cells.get(i)).toList())));
+            IntStream.range(0, samples.size())
+                    .forEach(i -> page.append(row(columns.values().stream().map(cells -> cells.get(i)).toList())));
         }
         check("protocols", page.toString());
     }
@@ -142,7 +145,8 @@ class ConversionMatrixIT {
         ConversionClient remote = closing(amqp091
                 ? new Amqp091ConversionClient(peer.port(), "out", "in")
                 : new Amqp10ConversionClient(peer.port(), peer.queueAddress("out"), peer.queueAddress("in")));
-        String link = "urls: ['amqp://127.0.0.1:%d'], user: guest, password: guest, protocol: %s".formatted(peer.port(), peer.protocol());
+        String link = "urls: ['amqp://127.0.0.1:%d'], user: guest, password: guest, protocol: %s".formatted(peer.port(),
+                peer.protocol());
         int port = start("""
                 bridges: [{name: out, %s, queues: [out], forward: always}]
                 federations: [{name: in, %s, queues: [in]}]
@@ -151,7 +155,9 @@ class ConversionMatrixIT {
         ConversionClient local = clients.get(amqp091 ? 0 : 1);
         bind(port, "out", TOPIC);
         bind(port, "in", "in");
-        ConversionClient pulling = closing(amqp091 ? new Amqp091ConversionClient(port, "in", TOPIC) : new Amqp10ConversionClient(port, "in", TOPIC));
+        ConversionClient pulling = closing(amqp091
+                ? new Amqp091ConversionClient(port, "in", TOPIC)
+                : new Amqp10ConversionClient(port, "in", TOPIC));
 
         Map<List<String>, Set<String>> differences = new LinkedHashMap<>();
         for (ConversionClient source : clients) {
@@ -161,18 +167,23 @@ class ConversionMatrixIT {
             results.put(source.protocol, receiveAll(source, samples, remote, "to " + title));
             if (source.equals(local)) {
                 // RabbitMQ ends the session of any client that sends a described annotation.
-List<ConversionSample> accepted = samples.stream().map(each -> peer instanceof RabbitMqPeer ? each.withoutDescriptor() : each).toList();
-results.put("the peer's client", receiveAll(remote, sendAll(remote, accepted), pulling, "from " + title));
+                List<ConversionSample> accepted = samples.stream()
+                        .map(each -> peer instanceof RabbitMqPeer ? each.withoutDescriptor() : each).toList();
+                results.put("the peer's client",
+                        receiveAll(remote, sendAll(remote, accepted), pulling, "from " + title));
             }
             results.forEach((sender, cells) -> IntStream.range(0, samples.size())
                     .filter(i -> !cells.get(i).equals(expected.get(i)))
-                    .forEach(i -> differences.computeIfAbsent(List.of(samples.get(i).label(), expected.get(i), cells.get(i)), _ -> new LinkedHashSet<>())
+                    .forEach(i -> differences
+                            .computeIfAbsent(List.of(samples.get(i).label(), expected.get(i), cells.get(i)),
+                                    _ -> new LinkedHashSet<>())
                             .add(sender)));
         }
         StringBuilder page = new StringBuilder("### " + title + "\n\n").append(differences.isEmpty()
                 ? "The link changes nothing.\n"
                 : "| Sender | Sent | Without the link | With the link |\n| --- | --- | --- | --- |\n");
-        differences.forEach((cells, senders) -> page.append("| ").append(String.join(", ", senders)).append(' ').append(row(cells)));
+        differences.forEach((cells, senders) -> page.append("| ").append(String.join(", ", senders)).append(' ')
+                .append(row(cells)));
         check(title, page.toString());
     }
 
@@ -210,7 +221,8 @@ results.put("the peer's client", receiveAll(remote, sendAll(remote, accepted), p
         return client;
     }
 
-    private static List<ConversionSample> sendAll(ConversionClient source, List<ConversionSample> samples) throws Exception {
+    private static List<ConversionSample> sendAll(ConversionClient source, List<ConversionSample> samples)
+            throws Exception {
         for (ConversionSample sample : samples) {
             source.send(sample.name(), sample.value(), sample.label().getBytes(UTF_8));
         }
@@ -218,18 +230,22 @@ results.put("the peer's client", receiveAll(remote, sendAll(remote, accepted), p
     }
 
     /** Returns a table cell for each sample. */
-    private List<String> receiveAll(ConversionClient source, List<ConversionSample> samples, ConversionClient client, String target) throws Exception {
+    private List<String> receiveAll(ConversionClient source, List<ConversionSample> samples, ConversionClient client,
+            String target) throws Exception {
         Map<String, Map<String, Object>> messages = new HashMap<>();
         while (messages.size() < samples.size() && client.receive() instanceof ConversionClient.Received next) {
-            assertThat(messages.put(next.body(), next.fields())).as("duplicate of %s, %s", next.body(), target).isNull();
+            assertThat(messages.put(next.body(), next.fields())).as("duplicate of %s, %s", next.body(), target)
+                    .isNull();
         }
         String route = source.protocol + " -> " + target;
         assertThat(samples.stream().map(ConversionSample::label).filter(label -> !messages.containsKey(label)))
                 .as("missing messages, " + route).isEmpty();
-        return samples.stream().map(sample -> sample.findIn(messages.get(sample.label())).or(() -> omission(sample, target)).orElseGet(() -> {
-            lost.add(route + ": " + sample.label() + " is not in " + ConversionSample.text(messages.get(sample.label())));
-            return "lost";
-        })).toList();
+        return samples.stream().map(sample -> sample.findIn(messages.get(sample.label()))
+                .or(() -> omission(sample, target)).orElseGet(() -> {
+                    lost.add(route + ": " + sample.label() + " is not in "
+                            + ConversionSample.text(messages.get(sample.label())));
+                    return "lost";
+                })).toList();
     }
 
     private static Optional<String> omission(ConversionSample sample, String target) {
@@ -247,9 +263,13 @@ results.put("the peer's client", receiveAll(remote, sendAll(remote, accepted), p
         String generated = begin + "\n" + text + "\n" + end;
         synchronized (ConversionMatrixIT.class) {
             String page = Files.readString(GENERATED);
-            Files.writeString(GENERATED, page.substring(0, page.indexOf(begin)) + generated + page.substring(page.indexOf(end) + end.length()));
+            Files.writeString(GENERATED, page.substring(0, page.indexOf(begin)) + generated
+                    + page.substring(page.indexOf(end) + end.length()));
         }
         assertThat(lost).withFailMessage(() -> "Values have disappeared:\n" + String.join("\n", lost)).isEmpty();
-        assertThat(Files.readString(PAGE)).withFailMessage("The results have changed; review %s and copy it to docs/protocols", GENERATED.toAbsolutePath()).contains(generated);
+        assertThat(Files.readString(PAGE))
+                .withFailMessage("The results have changed; review %s and copy it to docs/protocols",
+                        GENERATED.toAbsolutePath())
+                .contains(generated);
     }
 }

@@ -51,7 +51,8 @@ record ConversionSample(String label, String name, Object value, Predicate<Strin
 
     /** Returns a text sample for each name. */
     static List<ConversionSample> fields(String... names) {
-        return Stream.of(names).map(name -> field(name, name.matches("(?i).*content.type") ? "text/sample" : "sample")).toList();
+        return Stream.of(names).map(name -> field(name, name.matches("(?i).*content.type") ? "text/sample" : "sample"))
+                .toList();
     }
 
     static ConversionSample header(String type, Object value) {
@@ -79,7 +80,9 @@ record ConversionSample(String label, String name, Object value, Predicate<Strin
     }
 
     ConversionSample withoutDescriptor() {
-        return value instanceof DescribedType described ? new ConversionSample(label, name, described.getDescribed(), texts) : this;
+        return value instanceof DescribedType described
+                ? new ConversionSample(label, name, described.getDescribed(), texts)
+                : this;
     }
 
     ConversionSample arrivesAs(String... forms) {
@@ -95,7 +98,8 @@ record ConversionSample(String label, String name, Object value, Predicate<Strin
                         || each.getKey().startsWith(ANNOTATION)).thenComparing(Map.Entry::getKey))
                 .map(each -> !typed
                         ? markdown(each.getKey())
-                        : typeOf(each.getValue()) + (each.getKey().equals(name) ? "" : " in " + markdown(each.getKey())));
+                        : typeOf(each.getValue())
+                                + (each.getKey().equals(name) ? "" : " in " + markdown(each.getKey())));
     }
 
     private static String markdown(String name) {
@@ -105,7 +109,8 @@ record ConversionSample(String label, String name, Object value, Predicate<Strin
     /** JMS clients see a prefix before an ID or a destination. */
     private static Predicate<String> formsOf(Object value) {
         String expected = text(value);
-        return text -> text.equals(expected) || (expected.length() > 3 && (text.endsWith(":" + expected) || text.endsWith("/" + expected)))
+        return text -> text.equals(expected)
+                || (expected.length() > 3 && (text.endsWith(":" + expected) || text.endsWith("/" + expected)))
                 || (value instanceof byte[] bytes && text.endsWith(HexFormat.of().withUpperCase().formatHex(bytes)));
     }
 
@@ -142,8 +147,9 @@ record ConversionSample(String label, String name, Object value, Predicate<Strin
     /** Removes the wrappers of the client libraries. */
     private static Object plain(Object value) {
         return switch (value) {
-            case LongString _, SimpleString _, UTF8Buffer _ -> value.toString();
-            case Binary binary -> Arrays.copyOfRange(binary.getArray(), binary.getArrayOffset(), binary.getArrayOffset() + binary.getLength());
+            case LongString _,SimpleString _,UTF8Buffer _ -> value.toString();
+            case Binary binary -> Arrays.copyOfRange(binary.getArray(), binary.getArrayOffset(),
+                    binary.getArrayOffset() + binary.getLength());
             case DescribedType described -> plain(described.getDescribed());
             case Object[] array -> Arrays.asList(array);
             case Decimal64 decimal -> // a positive number with a short coefficient (IEEE 754 §3.5.2)

@@ -1,33 +1,18 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.peers.ConversionSample.ANNOTATION;
 import static io.sluicemq.peers.ConversionSample.BYTES;
-import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
-import static io.sluicemq.peers.ConversionSample.ID;
 import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
 import static io.sluicemq.peers.ConversionSample.TIME;
 import static io.sluicemq.peers.ConversionSample.expiryTime;
 import static io.sluicemq.peers.ConversionSample.field;
-import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
-import static io.sluicemq.peers.ConversionSample.timeToLive;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.math.BigDecimal;
-import java.nio.ByteBuffer;
-import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Date;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.apache.activemq.artemis.api.core.Message;
 import org.apache.activemq.artemis.api.core.RoutingType;
 import org.apache.activemq.artemis.api.core.client.ActiveMQClient;
@@ -57,11 +42,13 @@ final class CoreConversionClient extends ConversionClient {
     @Override
     List<List<ConversionSample>> ownSamples() {
         return List.of(
-                List.of(field("userID", UUID.fromString("01234567-89ab-1def-8123-456789abcdef")), field("durable", true), field("priority", (byte) 7), field("timestamp", TIME),
+                List.of(field("userID", UUID.fromString("01234567-89ab-1def-8123-456789abcdef")),
+                        field("durable", true), field("priority", (byte) 7), field("timestamp", TIME),
                         expiryTime("expiration"), named(HEADER + "_AMQ_VALIDATED_USER", USER),
                         named(HEADER + "JMSReplyTo", "queue://sample").arrivesAs("sample"),
                         named(HEADER + "JMSReplyTo", "topic://" + REPLY_TOPIC).arrivesAs(REPLY_TOPIC).as("topic"),
-                        named(HEADER + "JMSCorrelationID", "sample"), named(HEADER + "JMSCorrelationID", BYTES).as("binary"),
+                        named(HEADER + "JMSCorrelationID", "sample"),
+                        named(HEADER + "JMSCorrelationID", BYTES).as("binary"),
                         named(HEADER + "JMSType", "sample"), named(HEADER + "_AMQ_CONTENT_TYPE", "text/sample"),
                         named(HEADER + "_AMQ_GROUP_ID", "sample"), named(HEADER + "_AMQ_GROUP_SEQUENCE", 4711)),
                 typedHeaders(), List.of(header("char", 'c')));
@@ -94,8 +81,8 @@ final class CoreConversionClient extends ConversionClient {
             in.getBodyBuffer().readBytes(body);
         }
         Map<Object, Object> headers = new HashMap<>();
- in.getPropertyNames().forEach(name -> headers.put(name, in.getObjectProperty(name)));
- return new Received(body).with("userID", in.getUserID()).with("durable", in.isDurable())
+        in.getPropertyNames().forEach(name -> headers.put(name, in.getObjectProperty(name)));
+        return new Received(body).with("userID", in.getUserID()).with("durable", in.isDurable())
                 .with("priority", in.getPriority()).with("timestamp", in.getTimestamp())
                 .with("expiration", in.getExpiration()).withAll(HEADER, headers);
     }

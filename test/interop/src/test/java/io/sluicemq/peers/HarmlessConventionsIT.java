@@ -45,7 +45,8 @@ class HarmlessConventionsIT {
     private static final long TIMEOUT_MILLIS = BridgedBroker.TIMEOUT.toMillis();
 
     /** Artemis does route by these, so they are harmless only as long as the nodes that send them cannot connect. */
-    private static final Set<String> CLUSTER_HEADERS = Set.of("_AMQ_ROUTE_TO", "_AMQ_ACK_ROUTE_TO", "_AMQ_SCALEDOWN_TO");
+    private static final Set<String> CLUSTER_HEADERS =
+            Set.of("_AMQ_ROUTE_TO", "_AMQ_ACK_ROUTE_TO", "_AMQ_SCALEDOWN_TO");
 
     private record Convention(String kind, String name) {
 
@@ -57,7 +58,8 @@ class HarmlessConventionsIT {
                 case "x-internal-purpose" -> "federation";
                 case "x-cancel-on-ha-failover", "x-recent-history-no-store" -> true;
                 case "_AMQ_ORIG_ROUTING_TYPE" -> (byte) 0;
-                default -> name.matches("(?i).*(version|length|bytes|size|_id|time|timestamp)") ? (Object) 2L : "sample";
+                default ->
+                    name.matches("(?i).*(version|length|bytes|size|_id|time|timestamp)") ? (Object) 2L : "sample";
             };
         }
 
@@ -98,7 +100,8 @@ class HarmlessConventionsIT {
     Stream<DynamicTest> shouldBeHarmlessInActiveMq() throws Exception {
         return compare("ActiveMQ", new ActiveMqPeer(directory, "tcp", _ -> {}), (port, queue, convention) -> {
             String option = convention.name + "=false";
-            overJms(ComparedClient.OPENWIRE.connect(port, queue, option.startsWith("jms.") ? List.of(option) : List.of(), false),
+            overJms(ComparedClient.OPENWIRE.connect(port, queue,
+                    option.startsWith("jms.") ? List.of(option) : List.of(), false),
                     option.startsWith("consumer.") ? queue + "?" + option : queue, convention);
         });
     }
@@ -117,10 +120,12 @@ class HarmlessConventionsIT {
     /** A cluster connection and a scale-down both start with this request. */
     @Test
     void shouldRefuseTheNodesOfAnArtemisCluster() throws Exception {
-        ArtemisPeer peer = new ArtemisPeer(directory, "<core><cluster-user>guest</cluster-user><cluster-password>guest</cluster-password></core>");
+        ArtemisPeer peer = new ArtemisPeer(directory,
+                "<core><cluster-user>guest</cluster-user><cluster-password>guest</cluster-password></core>");
         peers.add(peer);
         try (var locator = ActiveMQClient.createServerLocator("tcp://127.0.0.1:" + broker.amqpPort());
-                var control = new ClusterControl((ClientSessionFactoryInternal) locator.createSessionFactory(), peer.server())) {
+                var control = new ClusterControl((ClientSessionFactoryInternal) locator.createSessionFactory(),
+                        peer.server())) {
             assertThatThrownBy(control::authorize).isInstanceOf(ActiveMQException.class)
                     .isNotInstanceOf(ActiveMQConnectionTimedOutException.class);
         }
@@ -128,15 +133,19 @@ class HarmlessConventionsIT {
 
     private Stream<DynamicTest> compare(String product, PeerBroker peer, Transfer transfer) throws IOException {
         peers.add(peer);
-        List<Convention> all = Files.readAllLines(Checkout.root().resolve("broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
+        List<Convention> all = Files
+                .readAllLines(Checkout.root().resolve("broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
                 .stream().map(line -> line.split(" \\| ", -1))
                 .filter(cells -> cells[0].equals(product) && cells[3].equals("harmless"))
-                .flatMap(cells -> Stream.of(cells[2].split(", ", -1)).map(name -> new Convention(cells[1], name.replace("*", "QUEUE"))))
+                .flatMap(cells -> Stream.of(cells[2].split(", ", -1))
+                        .map(name -> new Convention(cells[1], name.replace("*", "QUEUE"))))
                 .filter(each -> !CLUSTER_HEADERS.contains(each.name)).toList();
         assertThat(all).isNotEmpty();
         return all.stream().flatMap(each -> Stream.of(
-                dynamicTest(each.name + " in " + product, () -> transfer.check(peer.port(), "q" + all.indexOf(each), each)),
-                dynamicTest(each.name + " in SluiceMQ", () -> transfer.check(broker.amqpPort(), "q" + all.indexOf(each), each))));
+                dynamicTest(each.name + " in " + product,
+                        () -> transfer.check(peer.port(), "q" + all.indexOf(each), each)),
+                dynamicTest(each.name + " in SluiceMQ",
+                        () -> transfer.check(broker.amqpPort(), "q" + all.indexOf(each), each))));
     }
 
     private static void overAmqp091(int port, String queue, Convention convention) throws Exception {
@@ -151,11 +160,14 @@ class HarmlessConventionsIT {
             }
             channel.queueDeclare(queue, true, false, false, arguments);
             for (String body : BODIES) {
-                channel.basicPublish("", queue, new AMQP.BasicProperties.Builder().headers(convention.as("header")).build(), body.getBytes(UTF_8));
+                channel.basicPublish("", queue,
+                        new AMQP.BasicProperties.Builder().headers(convention.as("header")).build(),
+                        body.getBytes(UTF_8));
             }
             BlockingQueue<String> received = new LinkedBlockingQueue<>();
             channel.basicQos(BODIES.size());
-            channel.basicConsume(queue, false, arguments.containsValue("stream") ? Map.of("x-stream-offset", "first") : convention.as("consumer"),
+            channel.basicConsume(queue, false,
+                    arguments.containsValue("stream") ? Map.of("x-stream-offset", "first") : convention.as("consumer"),
                     (_, delivery) -> received.add(new String(delivery.getBody(), UTF_8)), _ -> {});
             for (String body : BODIES) {
                 assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(body);

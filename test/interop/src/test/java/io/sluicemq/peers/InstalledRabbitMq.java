@@ -8,7 +8,8 @@ import java.nio.file.Path;
 /** The RabbitMQ that {@code test/run rabbitmq-links} installs. Tests are skipped without it. */
 final class InstalledRabbitMq {
 
-    private static final Path BIN = Path.of(System.getProperty("user.home"), ".cache", "sluicemq-peers", "rabbitmq-4.2", "bin");
+    private static final Path BIN =
+            Path.of(System.getProperty("user.home"), ".cache", "sluicemq-peers", "rabbitmq-4.2", "bin");
 
     private InstalledRabbitMq() {}
 

@@ -1,33 +1,14 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.peers.ConversionSample.ANNOTATION;
 import static io.sluicemq.peers.ConversionSample.BYTES;
-import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
-import static io.sluicemq.peers.ConversionSample.ID;
 import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
-import static io.sluicemq.peers.ConversionSample.TIME;
-import static io.sluicemq.peers.ConversionSample.expiryTime;
 import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
-import static io.sluicemq.peers.ConversionSample.header;
 import static io.sluicemq.peers.ConversionSample.named;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.IOException;
-import java.math.BigDecimal;
-import java.nio.ByteBuffer;
-import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Date;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.UUID;
-import java.util.stream.Stream;
 import org.eclipse.paho.mqttv5.client.IMqttMessageListener;
 import org.eclipse.paho.mqttv5.client.MqttAsyncClient;
 import org.eclipse.paho.mqttv5.client.MqttConnectionOptionsBuilder;
@@ -46,19 +27,23 @@ final class MqttConversionClient extends ConversionClient {
     MqttConversionClient(int port) throws MqttException {
         super("MQTT 5");
         client = new MqttAsyncClient("tcp://127.0.0.1:" + port, "matrix", new MemoryPersistence());
-        client.connect(new MqttConnectionOptionsBuilder().username(USER).password(bytes(USER)).build()).waitForCompletion(TIMEOUT_MILLIS);
+        client.connect(new MqttConnectionOptionsBuilder().username(USER).password(bytes(USER)).build())
+                .waitForCompletion(TIMEOUT_MILLIS);
         MqttProperties properties = new MqttProperties();
         properties.setSubscriptionIdentifiers(List.of(0)); // Paho fails without an element
         IMqttMessageListener listener = (_, message) -> inbox.add(read(message));
-        client.subscribe(new MqttSubscription(TOPIC, 1), null, null, listener, properties).waitForCompletion(TIMEOUT_MILLIS);
+        client.subscribe(new MqttSubscription(TOPIC, 1), null, null, listener, properties)
+                .waitForCompletion(TIMEOUT_MILLIS);
     }
 
     @Override
     List<List<ConversionSample>> ownSamples() {
         return List.of(fields("Content Type", "Correlation Data"),
-                List.of(field("Correlation Data", BYTES).as("binary"), field("Response Topic", REPLY_TOPIC), field("QoS", true),
+                List.of(field("Correlation Data", BYTES).as("binary"), field("Response Topic", REPLY_TOPIC),
+                        field("QoS", true),
                         field("Payload Format Indicator", "text/plain"),
-                        timeToLive("Message Expiry Interval", millis -> millis / 1000), named(HEADER + "type", "sample")));
+                        timeToLive("Message Expiry Interval", millis -> millis / 1000),
+                        named(HEADER + "type", "sample")));
     }
 
     @Override
@@ -80,8 +65,10 @@ final class MqttConversionClient extends ConversionClient {
     private static Received read(MqttMessage message) {
         MqttProperties in = message.getProperties();
         Received received = new Received(message.getPayload()).with("Content Type", in.getContentType())
-                .with("Correlation Data", textOrBytes(in.getCorrelationData())).with("Response Topic", in.getResponseTopic())
-                .with("QoS", message.getQos() > 0).with("Payload Format Indicator", in.getPayloadFormat() ? "text/plain" : null)
+                .with("Correlation Data", textOrBytes(in.getCorrelationData()))
+                .with("Response Topic", in.getResponseTopic())
+                .with("QoS", message.getQos() > 0)
+                .with("Payload Format Indicator", in.getPayloadFormat() ? "text/plain" : null)
                 .with("Message Expiry Interval", in.getMessageExpiryInterval());
         in.getUserProperties().forEach(each -> received.with(HEADER + each.getKey(), each.getValue()));
         return received;

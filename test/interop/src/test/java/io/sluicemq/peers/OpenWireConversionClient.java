@@ -1,8 +1,5 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.peers.ConversionSample.ANNOTATION;
-import static io.sluicemq.peers.ConversionSample.BYTES;
-import static io.sluicemq.peers.ConversionSample.FOOTER;
 import static io.sluicemq.peers.ConversionSample.HEADER;
 import static io.sluicemq.peers.ConversionSample.ID;
 import static io.sluicemq.peers.ConversionSample.REPLY_TOPIC;
@@ -11,30 +8,14 @@ import static io.sluicemq.peers.ConversionSample.expiryTime;
 import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.header;
-import static io.sluicemq.peers.ConversionSample.named;
-import static io.sluicemq.peers.ConversionSample.timeToLive;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
-import java.io.IOException;
-import java.math.BigDecimal;
-import java.nio.ByteBuffer;
-import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.Date;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
-import java.util.UUID;
-import java.util.stream.Stream;
 import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.ActiveMQConnectionFactory;
-import org.apache.activemq.ActiveMQMessageProducer;
 import org.apache.activemq.command.ActiveMQBytesMessage;
 import org.apache.activemq.command.ActiveMQMessage;
 import org.apache.activemq.command.ActiveMQQueue;
@@ -55,7 +36,8 @@ final class OpenWireConversionClient extends ConversionClient {
 
     OpenWireConversionClient(int port, String queue) throws JMSException {
         super("OpenWire");
-        connection = (ActiveMQConnection) new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port).createConnection(USER, USER);
+        connection = (ActiveMQConnection) new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port)
+                .createConnection(USER, USER);
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
         producer = new ProducerId(new SessionId(connection.getConnectionInfo().getConnectionId(), 1), 1);
         connection.syncSendPacket(new ProducerInfo(producer));
@@ -66,7 +48,8 @@ final class OpenWireConversionClient extends ConversionClient {
     @Override
     List<List<ConversionSample>> ownSamples() {
         return List.of(fields("correlationId", "type", "groupID", "replyTo"),
-                List.of(field("replyTo", REPLY_TOPIC).as("topic"), field("messageId", "ID:sample"), field("groupSequence", 4711),
+                List.of(field("replyTo", REPLY_TOPIC).as("topic"), field("messageId", "ID:sample"),
+                        field("groupSequence", 4711),
                         field("userID", USER), field("persistent", true), field("priority", (byte) 7),
                         field("timestamp", TIME), expiryTime("expiration")),
                 typedHeaders(), nestedHeaders(), List.of(header("char", 'c')));
@@ -83,7 +66,8 @@ final class OpenWireConversionClient extends ConversionClient {
             case "messageId" -> out.getMessageId().setTextView((String) value);
             case "correlationId" -> out.setCorrelationId((String) value);
             case "type" -> out.setType((String) value);
-            case "replyTo" -> out.setReplyTo(value.equals(REPLY_TOPIC) ? new ActiveMQTopic(REPLY_TOPIC) : new ActiveMQQueue((String) value));
+            case "replyTo" -> out.setReplyTo(
+                    value.equals(REPLY_TOPIC) ? new ActiveMQTopic(REPLY_TOPIC) : new ActiveMQQueue((String) value));
             case "groupID" -> out.setGroupID((String) value);
             case "groupSequence" -> out.setGroupSequence((Integer) value);
             case "userID" -> out.setUserID((String) value);
@@ -104,10 +88,11 @@ final class OpenWireConversionClient extends ConversionClient {
         return new Received(in instanceof TextMessage text ? bytes(text.getText()) : in.getBody(byte[].class))
                 .with("messageId", in.getMessageId().getTextView()).with("correlationId", in.getCorrelationId())
                 .with("TextMessage", in instanceof TextMessage ? "text/plain" : null)
-.with("type", in.getType()).with("replyTo", in.getReplyTo()).with("groupID", in.getGroupID())
+                .with("type", in.getType()).with("replyTo", in.getReplyTo()).with("groupID", in.getGroupID())
                 .with("groupSequence", in.getGroupSequence()).with("userID", in.getUserID())
                 .with("persistent", in.isPersistent()).with("priority", in.getPriority())
-                .with("timestamp", in.getTimestamp()).with("expiration", in.getExpiration()).withAll(HEADER, in.getProperties());
+                .with("timestamp", in.getTimestamp()).with("expiration", in.getExpiration())
+                .withAll(HEADER, in.getProperties());
     }
 
     @Override

@@ -183,11 +183,12 @@ final class RabbitMqBridgeTranslator {
             SourceNode value = node.get("value");
             // Tools write an empty text for a name that is not set.
             if (!value.text("exchange", "").isEmpty()) {
-                value.refuse("exchange", "an exchange must have the same name on both brokers; the parameters API allows another");
+                value.refuse("exchange",
+                        "an exchange must have the same name on both brokers; the parameters API allows another");
             }
             if (!link.queues.included.isEmpty()) {
                 value.find("queue").filter(queue -> !queue.text().isEmpty())
-.ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
+                        .ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
             }
             SettingMapping.apply(UPSTREAM, value, link.options);
             link.addTo(config);

@@ -41,7 +41,7 @@ final class SkippedSettingReasons {
                     "pass the definitions file as another argument"),
             row("DOCTYPE", UNSUPPORTED, "the DTD is not read, so its entities and default values are missing"),
             row("default_queue_type", UNSUPPORTED,
- "imported queues keep their type; for others, set default_queue_type of the virtual host through the HTTP API"),
+                    "imported queues keep their type; for others, set default_queue_type of the virtual host through the HTTP API"),
             row("federation-upstream(-set)?", UNSUPPORTED, "no imported upstream and declared name match the policy"),
             row("global_parameters", NOT_NEEDED, "SluiceMQ has no global parameters"),
             row("(any|multi)castPrefix", NOT_NEEDED,

@@ -28,7 +28,8 @@ public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
                 HttpRoute.get(all + "/{vhost}", role, "The parameters of the component in a virtual host",
                         call -> list(List.of(call.administeredVirtualHost()))),
                 HttpRoute.get(one, role, "A parameter, with the passwords if the caller has supplied them",
- call -> ApiResponse.of(json(server.provisioning().revealToAuthor(call.actor(), require(call))))),
+                        call -> ApiResponse
+                                .of(json(server.provisioning().revealToAuthor(call.actor(), require(call))))),
                 HttpRoute.put(one, role, "Creates or replaces a parameter",
                         "`value`; the path overrides `component`, `vhost` and `name`", this::put),
                 HttpRoute.delete(one, role, "Deletes a parameter", this::delete));
@@ -59,7 +60,7 @@ public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
     private ApiResponse put(ApiRequest call) {
         boolean exists = find(call).isPresent();
         var parameter = new LinkParameter(call.path("vhost"), component, call.path("name"), call.arguments("value"),
- call.actor().user().name());
+                call.actor().user().name());
         ApiException.run(() -> server.provisioning().define(call.actor(),
                 new ProvisioningAdmin.SettingDefinitions(Map.of(), Map.of(), Map.of(), List.of(), List.of(parameter))));
         return ApiResponse.of(exists ? 204 : 201);

@@ -47,7 +47,7 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     public List<HttpRoute> routes() {
         return Stream.of(linkRoutes(), statusRoutes("/api/federation-links", LinkParameter.UPSTREAM),
- statusRoutes("/api/shovels", LinkParameter.SHOVEL)).flatMap(List::stream).toList();
+                statusRoutes("/api/shovels", LinkParameter.SHOVEL)).flatMap(List::stream).toList();
     }
 
     private List<HttpRoute> linkRoutes() {
@@ -73,7 +73,8 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     }
 
     private static ApiResponse status(ApiRequest call, Stream<BridgeRow> rows, String component) {
-        return LISTING.respond(call, rows.filter(row -> row.runs(component)).toList(), row -> row.toRabbitMqJson(component));
+        return LISTING.respond(call, rows.filter(row -> row.runs(component)).toList(),
+                row -> row.toRabbitMqJson(component));
     }
 
     private ApiResponse page(ApiRequest call, Stream<BridgeRow> rows) {

@@ -100,7 +100,8 @@ record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
 
     /** Returns the status in the form of RabbitMQ's shovel or federation plugin. */
     ObjectNode toRabbitMqJson(String component) {
-        String parameter = PercentEncoding.decode(name().substring(LinkParameter.linkPrefix(component, virtualHost()).length()));
+        String parameter =
+                PercentEncoding.decode(name().substring(LinkParameter.linkPrefix(component, virtualHost()).length()));
         boolean failed = link.state() == BridgeState.REFUSED || entry.state() != BridgeState.FLOWING;
         String state = link.state() == BridgeState.CONNECTING ? "starting" : "running";
         String reason = String.join("; ", link.reasons());
@@ -115,7 +116,8 @@ record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
         json.put("upstream", parameter).put("uri", entry.peer()).put("status", failed ? "error" : state);
         Matcher topic = INCOMING_TOPIC.matcher(queue());
         if (topic.matches()) {
-            json.put("type", "exchange").put("exchange", topic.group(1).equals("#") ? AddressOperations.TOPIC_EXCHANGE : topic.group(1));
+            json.put("type", "exchange").put("exchange",
+                    topic.group(1).equals("#") ? AddressOperations.TOPIC_EXCHANGE : topic.group(1));
         } else if (!queue().isEmpty()) {
             json.put("type", "queue").put("queue", queue());
         }

@@ -11,8 +11,6 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
-import io.sluicemq.api.value.FieldValueConverter;
-import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.ValueText;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.conversion.BodyDecoder;
@@ -27,7 +25,6 @@ import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsMessageIds;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.ByteBuffer;
-import java.time.Instant;
 import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
@@ -197,8 +194,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
             if (route.exchange().equals(TOPIC_EXCHANGE)) {
                 writeStrings(out, PacketProperties.RESPONSE_TOPIC, TopicNames.toName(route.key()));
             } else {
- headers.putIfAbsent("x-reply-to", address);
-}
+                headers.putIfAbsent("x-reply-to", address);
+            }
         }
         if (source.get(Property.CORRELATION_ID) instanceof Object id) {
             byte[] data = id instanceof Binary binary
@@ -218,7 +215,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
     private static void writeUserProperties(ByteBuf out, Map<String, @Nullable Object> headers) {
         headers.forEach((name, value) -> {
             if (ValueText.of(value) instanceof String text) {
-                writeStrings(out, PacketProperties.USER, name, DISALLOWED.matcher(text).find() ? ValueText.json(text) : text);
+                writeStrings(out, PacketProperties.USER, name,
+                        DISALLOWED.matcher(text).find() ? ValueText.json(text) : text);
             }
         });
     }

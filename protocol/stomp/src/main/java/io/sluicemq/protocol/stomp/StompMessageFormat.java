@@ -7,8 +7,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
-import io.sluicemq.api.value.Binary;
-import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.ValueText;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -23,8 +21,6 @@ import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsMessageIds;
 import io.sluicemq.protocol.common.jms.JmsRules;
-import java.time.Instant;
-import java.util.Base64;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -178,8 +174,8 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         Map<String, @Nullable Object> headers = applicationHeaders(header);
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
         if (headers.get("app-id") instanceof String id) {
- annotations.put(PortableMessage.APP_ID, id);
-}
+            annotations.put(PortableMessage.APP_ID, id);
+        }
         return new PortableMessage(
                 priority(header), properties, annotations, headers, message.deaths(), new Body.Data(message.body()));
     }
@@ -207,7 +203,8 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(source);
         Map<String, String> headers = new LinkedHashMap<>();
         source.headersWithAnnotations()
-                .forEach((name, value) -> put(headers, RESERVED.contains(name) ? PortableMessage.HEADER_PREFIX + name : name, value));
+                .forEach((name, value) -> put(headers,
+                        RESERVED.contains(name) ? PortableMessage.HEADER_PREFIX + name : name, value));
         put(headers, "x-reply-to-group-id", source.get(Property.REPLY_TO_GROUP_ID));
         TEXT_PROPERTIES.forEach((property, name) -> put(headers, name, source.get(property)));
         put(headers, "content-type", content.contentType());

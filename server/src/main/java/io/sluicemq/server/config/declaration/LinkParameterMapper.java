@@ -148,7 +148,7 @@ public final class LinkParameterMapper {
 
     private String name() {
         String name = LinkParameter.linkPrefix(parameter.component(), parameter.virtualHost())
- + PercentEncoding.encode(parameter.name());
+                + PercentEncoding.encode(parameter.name());
         require(name.getBytes(UTF_8).length <= NameOptionType.MAX_NAME_BYTES, "the name is too long");
         return name;
     }

@@ -146,7 +146,8 @@ class Amqp091LinkTest extends LinkedBrokers {
         // The peer deletes this queue if it has no consumer for even a moment, whereas x-expires needs a period.
         old.channel.queueDeclare("q", true, false, true, null);
         old.publish("q", 0, 300);
-        Node node = start("new", link("federations", old.port(), "queues: [q]").replace("user: guest", "user: reader")).declare("q");
+        Node node = start("new", link("federations", old.port(), "queues: [q]").replace("user: guest", "user: reader"))
+                .declare("q");
         node.consume("q", 5, false).awaitInOrder(5);
 
         node.awaitLink("q", BridgeState.NO_CAPACITY);
@@ -163,7 +164,8 @@ class Amqp091LinkTest extends LinkedBrokers {
         Node node = start("new", """
                 limits: {connection-memory: 4MiB}
                 address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]
-                """ + link("federations", old.port(), "queues: [full, q], consumer-window-size: 1MiB")).declare("full", "q");
+                """ + link("federations", old.port(), "queues: [full, q], consumer-window-size: 1MiB")).declare("full",
+                "q");
         node.consume("full", 1, false);
         for (int i = 0; i < 3; i++) {
             old.channel.basicPublish("", "full", null, new byte[5 << 20]);
@@ -180,8 +182,11 @@ class Amqp091LinkTest extends LinkedBrokers {
     void shouldSkipAnOversizedMessageAndMoveMoreThanFitsInMemory() throws Exception {
         Node old = start("old", "").declare("q", "back");
         old.channel.basicPublish("", "q", null, new byte[1 << 20]);
-        Node node = start("new", "limits: {connection-memory: 4MiB, max-message-size: 1000KiB}\n" + link("federations", old.port(), "queues: [q]")
-                + link("bridges", old.port(), "queues: [back], forward: always").replace("name: link", "name: out"))
+        Node node = start("new",
+                "limits: {connection-memory: 4MiB, max-message-size: 1000KiB}\n"
+                        + link("federations", old.port(), "queues: [q]")
+                        + link("bridges", old.port(), "queues: [back], forward: always").replace("name: link",
+                                "name: out"))
                 .declare("q");
         BlockingQueue<Integer> sizes = new LinkedBlockingQueue<>();
         node.channel.basicConsume("q", true, (_, delivery) -> sizes.add(delivery.getBody().length), _ -> {});

@@ -311,7 +311,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
         String server = "://127.0.0.1:" + node.port();
         closing(CoreClient.ARTEMIS.connect(node.port(), "any", "thing", Map.of())).start();
         closing(new ActiveMQConnectionFactory("tcp" + server).createConnection("any", "")).start();
-        closing(new StompClient(node.port(), Duration.ofSeconds(30), "login", "any", "passcode", "thing")).subscribe("s", "/queue/q");
+        closing(new StompClient(node.port(), Duration.ofSeconds(30), "login", "any", "passcode", "thing"))
+                .subscribe("s", "/queue/q");
         RawMqttClient mqtt = closing(new RawMqttClient(node.port(), 5, Duration.ofSeconds(30)));
         mqtt.connect("", true, "", null, "any", "thing");
         mqtt.subscribe("t", 0, "");

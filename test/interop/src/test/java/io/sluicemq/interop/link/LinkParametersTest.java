@@ -31,7 +31,8 @@ class LinkParametersTest extends LinkedBrokers {
         return call("guest", node, method, path, body, status);
     }
 
-    private static String call(String user, Node node, String method, String path, String body, int status) throws Exception {
+    private static String call(String user, Node node, String method, String path, String body, int status)
+            throws Exception {
         try (HttpClient http = HttpClient.newHttpClient()) {
             var response = http.send(
                     HttpRequest
@@ -79,7 +80,8 @@ class LinkParametersTest extends LinkedBrokers {
         assertThat(call("ann", node, "GET", "parameters/shovel/%2F/in", "", 200)).contains(hidden).doesNotContain(uri);
         call("ann", node, "PUT", "parameters/shovel/%2F/in", shovel.formatted(hidden, "from", "amqp://", "in"), 204);
         assertThat(call("ann", node, "GET", "parameters/shovel/%2F/in", "", 200)).contains(hidden).doesNotContain(uri);
-        eventually(() -> assertThat(call(node, "GET", "shovels", "", 200)).containsSubsequence("\"in\"", "running", "\"out\"", "running"));
+        eventually(() -> assertThat(call(node, "GET", "shovels", "", 200)).containsSubsequence("\"in\"", "running",
+                "\"out\"", "running"));
         call(node, "DELETE", "parameters/shovel/%2F/in", "", 204);
         call(node, "GET", "parameters/shovel/%2F/in", "", 404);
         assertThat(node.broker.links()).extracting(BridgeStatus::name).containsExactly("shovel:/:out");
@@ -109,7 +111,8 @@ class LinkParametersTest extends LinkedBrokers {
 
         events.awaitInOrder(2);
         jobs.awaitInOrder(20);
-        assertThat(call(node, "GET", "federation-links/%2F", "", 200).replace('"', '\'')).doesNotContain("error", "local")
+        assertThat(call(node, "GET", "federation-links/%2F", "", 200).replace('"', '\''))
+                .doesNotContain("error", "local")
                 .contains("'upstream':'up'", "'status':'running'", "'queue':'jobs'", "'exchange':'amq.topic'");
 
         call(node, "DELETE", "policies/%2F/p", "", 204);
@@ -124,10 +127,12 @@ class LinkParametersTest extends LinkedBrokers {
     void shouldApplyTheOptionsOfAnUpstream(boolean trust) throws Exception {
         Node other = start("other", "");
         Node node = start("a", HTTP).declare("q");
-        call(node, "PUT", "policies/%2F/p", "{'pattern': '^audit', 'definition': {'federation-upstream-set': 'all'}}", 201);
+        call(node, "PUT", "policies/%2F/p", "{'pattern': '^audit', 'definition': {'federation-upstream-set': 'all'}}",
+                201);
         call(node, "PUT", "parameters/federation-upstream/%2F/up",
                 "{'value': {'uri': 'amqp://127.0.0.1:%d', 'exchange': 'amq.direct', 'max-hops': 2, 'trust-user-id': %b}}"
-                        .formatted(other.port(), trust), 201);
+                        .formatted(other.port(), trust),
+                201);
         node.channel.exchangeDeclare("audit", "direct");
         node.channel.queueBind("q", "audit", "key");
         eventually(() -> assertThat(node.status().links()).anyMatch(link -> link.credit() > 0));

@@ -33,7 +33,7 @@ public final class ForeignMessageCodec {
             out.copy(head, 0, annotations).section(MessageSectionCode.MESSAGE_ANNOTATIONS);
             int map = out.open(Amqp10TypeCode.MAP_32);
             int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, rabbitMqUser == null, out);
- boolean keepUserId = rabbitMqUser == null || hasUserId(head, rabbitMqUser);
+            boolean keepUserId = rabbitMqUser == null || hasUserId(head, rabbitMqUser);
             out.symbol(PATH).string(CommaSeparatedList.join(path)).close(map, kept + 2);
             int rest = keepUserId && to == null ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
             if (to != null) {
@@ -76,7 +76,8 @@ public final class ForeignMessageCodec {
         int properties = skip(head, skip(head, 0, MessageSectionCode.HEADER), MessageSectionCode.MESSAGE_ANNOTATIONS);
         int at = skip(head, properties, MessageSectionCode.PROPERTIES) == properties
                 ? -1
-                : EncodedValueReader.field(head, EncodedValueReader.end(head, properties + 1), MessageSectionCode.USER_ID);
+                : EncodedValueReader.field(head, EncodedValueReader.end(head, properties + 1),
+                        MessageSectionCode.USER_ID);
         return at >= 0 && !user.isEmpty() && user.equals(JmsRules.userName(Amqp10ValueDecoder.decode(head, at)));
     }
 
@@ -88,9 +89,11 @@ public final class ForeignMessageCodec {
         for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
             int value = EncodedValueReader.end(head, at);
             int end = EncodedValueReader.end(head, value);
-            String key = Amqp10TypeCode.isSymbol(EncodedValueReader.code(head, at)) ? EncodedValueReader.text(head, at) : "";
+            String key =
+                    Amqp10TypeCode.isSymbol(EncodedValueReader.code(head, at)) ? EncodedValueReader.text(head, at) : "";
             // The delay has already elapsed on this broker.
-            if (key.startsWith("x-") && !key.equals(PATH) && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY)) {
+            if (key.startsWith("x-") && !key.equals(PATH)
+                    && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY)) {
                 out.copy(head, at, value);
                 while (!keepDescriptors && EncodedValueReader.code(head, value) == Amqp10TypeCode.DESCRIBED) {
                     value = EncodedValueReader.end(head, value + 1);

@@ -6,7 +6,6 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.api.value.Described;
-import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.api.value.ValueText;
