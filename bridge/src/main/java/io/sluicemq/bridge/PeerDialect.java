@@ -1,6 +1,7 @@
 package io.sluicemq.bridge;
 
 import io.sluicemq.base.PercentEncoding;
+import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec.PeerLimits;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -82,5 +83,9 @@ enum PeerDialect {
     /** Returns whether the outcome means that the peer routed the message to no queue. */
     boolean isUnroutable(@Nullable DeliveryState outcome) {
         return this == RABBITMQ && outcome instanceof Released;
+    }
+
+    PeerLimits limits(String linkUser) {
+        return new PeerLimits(this == RABBITMQ ? linkUser : null, this != RABBITMQ, this != ACTIVEMQ);
     }
 }

@@ -377,8 +377,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         long now = loop.currentTimeMillis();
         if (peer.isForeign()) {
             String to = addressesEachMessage() ? addressOf(delivery) : null;
-            String rabbitMqUser = peer.dialect() == PeerDialect.RABBITMQ ? peer.entry().remoteUser() : null;
-            ForeignMessageCodec.encode(delivery, path, to, rabbitMqUser, now, encoder);
+            ForeignMessageCodec.encode(delivery, path, to, peer.dialect().limits(peer.entry().remoteUser()), now,
+                    encoder);
         } else {
             StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), now, encoder);
         }

@@ -31,7 +31,8 @@ public final class ValueText {
         return append(new StringBuilder(), value).toString();
     }
 
-    private static @Nullable Object simplify(@Nullable Object value) {
+    /** Returns null, a String, a Boolean, a Number, or a List or Map whose elements are unchanged. */
+    public static @Nullable Object simplify(@Nullable Object value) {
         return switch (value) {
             case List<?> list -> list;
             case Map<?, ?> map -> map;

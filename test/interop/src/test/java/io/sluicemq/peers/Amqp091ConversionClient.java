@@ -52,7 +52,7 @@ final class Amqp091ConversionClient extends ConversionClient {
                 List.of(field("user-id", USER), field("delivery-mode", true), field("priority", 7),
                         field("timestamp", time),
                         timeToLive("expiration", Long::toString), named(HEADER + "JMSXGroupID", "sample"),
-                        named(HEADER + "JMSXGroupSeq", 4711), named(HEADER + "x-table", Map.of("a", 1))),
+                        named(HEADER + "JMSXGroupSeq", 4711), named(HEADER + "x-table", Map.of("a", time))),
                 typedHeaders(), nestedHeaders(),
                 List.of(header("decimal", new BigDecimal("1.25")), header("timestamp", time)));
     }

@@ -166,9 +166,12 @@ class ConversionMatrixIT {
             Map<String, List<String>> results = new LinkedHashMap<>();
             results.put(source.protocol, receiveAll(source, samples, remote, "to " + title));
             if (source.equals(local)) {
-                // RabbitMQ ends the session of any client that sends a described annotation.
+                // RabbitMQ and ActiveMQ end the session of any client that sends a described annotation.
                 List<ConversionSample> accepted = samples.stream()
-                        .map(each -> peer instanceof RabbitMqPeer ? each.withoutDescriptor() : each).toList();
+                        .map(each -> peer instanceof RabbitMqPeer || peer instanceof ActiveMqPeer
+                                ? each.withoutDescriptor()
+                                : each)
+                        .toList();
                 results.put("the peer's client",
                         receiveAll(remote, sendAll(remote, accepted), pulling, "from " + title));
             }
@@ -180,7 +183,7 @@ class ConversionMatrixIT {
                             .add(sender)));
         }
         StringBuilder page = new StringBuilder("### " + title + "\n\n").append(differences.isEmpty()
-                ? "The link changes nothing.\n"
+                ? "Every value arrives in the same field as on one broker.\n"
                 : "| Sender | Sent | Without the link | With the link |\n| --- | --- | --- | --- |\n");
         differences.forEach((cells, senders) -> page.append("| ").append(String.join(", ", senders)).append(' ')
                 .append(row(cells)));

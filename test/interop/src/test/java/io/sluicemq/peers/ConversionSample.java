@@ -80,9 +80,8 @@ record ConversionSample(String label, String name, Object value, Predicate<Strin
     }
 
     ConversionSample withoutDescriptor() {
-        return value instanceof DescribedType described
-                ? new ConversionSample(label, name, described.getDescribed(), texts)
-                : this;
+        Object bare = value instanceof List<?> list ? list.stream().map(ConversionSample::plain).toList() : value;
+        return new ConversionSample(label, name, bare instanceof DescribedType ? plain(bare) : bare, texts);
     }
 
     ConversionSample arrivesAs(String... forms) {

@@ -2,10 +2,14 @@ package io.sluicemq.protocol.amqp10.message;
 
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.value.ValueText;
 import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -15,25 +19,32 @@ public final class ForeignMessageCodec {
     private static final String PATH = "x-opt-sluice-path";
     private static final byte[] PATH_BYTES = Amqp10MessageParser.ascii(PATH);
 
+    /**
+     * The limits of a peer that ends its session or connection if a message exceeds them, which would stop the link.
+     *
+     * @param onlyUser the only user-id that the peer accepts; empty for none, and null for any
+     * @param descriptors whether the value of an annotation may have a descriptor
+     * @param allElementTypes whether a list or map in an annotation may hold types that JMS lacks
+     */
+    public record PeerLimits(@Nullable String onlyUser, boolean descriptors, boolean allElementTypes) {}
+
     private ForeignMessageCodec() {}
 
     /**
      * Prepares the encoder for a delivery. Annotations without the prefix {@code x-} are reserved (§3.2.10) and omitted.
      *
      * @param to replaces the message's address (§3.2.4), unless it is null
-     * @param rabbitMqUser the link's user if the peer is RabbitMQ, and otherwise null. RabbitMQ rejects the user-id of
-     *     another user, and ends the session if the value of an annotation has a descriptor.
      */
     public static void encode(
-            Delivery delivery, List<String> path, @Nullable String to, @Nullable String rabbitMqUser, long nowMillis,
+            Delivery delivery, List<String> path, @Nullable String to, PeerLimits limits, long nowMillis,
             Amqp10MessageEncoder encoder) {
         encoder.prepare(delivery, nowMillis).rewriteHead((head, out) -> {
             int annotations = skip(head, 0, MessageSectionCode.HEADER);
             int properties = skip(head, annotations, MessageSectionCode.MESSAGE_ANNOTATIONS);
             out.copy(head, 0, annotations).section(MessageSectionCode.MESSAGE_ANNOTATIONS);
             int map = out.open(Amqp10TypeCode.MAP_32);
-            int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, rabbitMqUser == null, out);
-            boolean keepUserId = rabbitMqUser == null || hasUserId(head, rabbitMqUser);
+            int kept = properties == annotations ? 0 : copyAnnotations(head, annotations, limits, out);
+            boolean keepUserId = !(limits.onlyUser() instanceof String user) || hasUserId(head, user);
             out.symbol(PATH).string(CommaSeparatedList.join(path)).close(map, kept + 2);
             int rest = keepUserId && to == null ? properties : skip(head, properties, MessageSectionCode.PROPERTIES);
             if (to != null) {
@@ -82,7 +93,7 @@ public final class ForeignMessageCodec {
     }
 
     /** Returns the number of keys and values that it has written. */
-    private static int copyAnnotations(byte[] head, int section, boolean keepDescriptors, Amqp10ValueWriter out) {
+    private static int copyAnnotations(byte[] head, int section, PeerLimits limits, Amqp10ValueWriter out) {
         int map = EncodedValueReader.end(head, section + 1);
         int at = EncodedValueReader.firstItem(head, map);
         int kept = 0;
@@ -95,15 +106,34 @@ public final class ForeignMessageCodec {
             if (key.startsWith("x-") && !key.equals(PATH)
                     && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY)) {
                 out.copy(head, at, value);
-                while (!keepDescriptors && EncodedValueReader.code(head, value) == Amqp10TypeCode.DESCRIBED) {
+                while (!limits.descriptors() && EncodedValueReader.code(head, value) == Amqp10TypeCode.DESCRIBED) {
                     value = EncodedValueReader.end(head, value + 1);
                 }
-                out.copy(head, value, end);
+                int code = EncodedValueReader.code(head, value);
+                if (!limits.allElementTypes() && (Amqp10TypeCode.isList(code) || Amqp10TypeCode.isMap(code))) {
+                    out.value(withJmsTypes(Amqp10ValueDecoder.decode(head, value)));
+                } else {
+                    out.copy(head, value, end);
+                }
                 kept += 2;
             }
             at = end;
         }
         return kept;
+    }
+
+    private static @Nullable Object withJmsTypes(@Nullable Object value) {
+        return switch (ValueText.simplify(value)) {
+            case null -> null;
+            case List<?> list -> list.stream().map(ForeignMessageCodec::withJmsTypes).toList();
+            case Map<?, ?> map -> {
+                Map<String, @Nullable Object> converted = new LinkedHashMap<>();
+                map.forEach((key, element) -> converted.put(String.valueOf(ValueText.of(key)), withJmsTypes(element)));
+                yield converted;
+            }
+            case BigDecimal decimal -> decimal.toString();
+            case Object other -> other;
+        };
     }
 
     /** Creates the local message. Its path ends with {@code peerNode}, because the peer does not add itself. */

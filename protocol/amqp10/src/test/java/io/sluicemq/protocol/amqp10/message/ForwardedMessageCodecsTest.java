@@ -78,7 +78,8 @@ class ForwardedMessageCodecsTest {
 
     @Test
     void shouldCarryThePathThroughAnotherProductAndOmitWhatItRejects() throws Exception {
-        ForeignMessageCodec.encode(StubDelivery.first(message()), PATH, null, "link", 0, encoder);
+        ForeignMessageCodec.encode(StubDelivery.first(message()), PATH, null,
+                new ForeignMessageCodec.PeerLimits("link", false, true), 0, encoder);
         Amqp10MessageParser parsed = parse(encoded());
 
         assertThat(parsed.userId()).isNull();
