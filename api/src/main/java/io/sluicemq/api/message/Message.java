@@ -32,6 +32,7 @@ public sealed class Message {
     private static final AddressScope[] SCOPES = AddressScope.values();
     private static final int MAX_GROUP_LENGTH = 64;
     private static final int STRING_BYTES = 48;
+    private static final int UNCHARGED_KEY_CHARACTERS = 255;
 
     private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
 
@@ -552,6 +553,7 @@ public sealed class Message {
     final int historyBytes() {
         int bytes = rare.arrivals == null ? 0 : rare.arrivals.memoryBytes();
         bytes += rare.historyId == null ? 0 : HistoryId.MEMORY_BYTES;
+        bytes += 2 * Math.max(0, routingKey.length() - UNCHARGED_KEY_CHARACTERS);
         if (rare.linkedTopics != null) {
             bytes += (1 + rare.linkedTopics.size()) * STRING_BYTES + (int) length(rare.linkedTopics);
         }

@@ -3,6 +3,9 @@ package io.sluicemq.api.topology;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.FieldValueConverter;
+import java.nio.ByteBuffer;
+import java.nio.CharBuffer;
+import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +21,9 @@ public record PublishDestination(
 
     /** The maximum routing key length in UTF-8 bytes, as in AMQP 0-9-1. */
     public static final int MAX_KEY_BYTES = 255;
+
+    /** The maximum length of the routing and binding keys of MQTT clients, in UTF-8 bytes (MQTT 5.0 §4.7.3). */
+    public static final int MAX_TOPIC_BYTES = 0xFFFF;
 
     /** The outcome for a message that reaches no queue. */
     public enum UnroutableOutcome {
@@ -61,5 +67,20 @@ public record PublishDestination(
     /** Whether a text is short enough for a routing key, or for the name of a queue or an exchange. */
     public static boolean fits(String text) {
         return FieldValueConverter.fitsShortString(text);
+    }
+
+    /** Whether a key is short enough for a cache whose entries have a fixed charge, or none. */
+    public static boolean isCacheable(String key) {
+        return key.length() <= MAX_KEY_BYTES;
+    }
+
+    /** Returns the longest prefix of whole characters that {@link #fits}. */
+    public static String truncate(String key) {
+        if (fits(key)) {
+            return key;
+        }
+        CharBuffer rest = CharBuffer.wrap(key);
+        StandardCharsets.UTF_8.newEncoder().encode(rest, ByteBuffer.allocate(MAX_KEY_BYTES), true);
+        return key.substring(0, rest.position());
     }
 }

@@ -7,6 +7,7 @@ import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -96,7 +97,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
                 examined += exchange.bindingCount();
                 for (Binding binding : exchange.bindings()) {
                     String key = BridgeBindings.isTopicExchange(exchange.name())
-                            ? BridgeBindings.narrow(spec, binding.routingKey())
+                            ? BridgeBindings.narrow(spec, shorten(binding.routingKey()))
                             : binding.routingKey();
                     if (key != null && mayKnow(granted, exchange.name(), key)
                             && !BridgeBindings.crossesAsQueue(spec, host.rules(), binding.destination())
@@ -107,6 +108,14 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
             }
         }
         return examined;
+    }
+
+    /** Replaces the last words of a long MQTT filter by {@code #}, so that it fits a frame and a peer's binding. */
+    private static String shorten(String key) {
+        if (PublishDestination.fits(key)) {
+            return key;
+        }
+        return key.substring(0, key.lastIndexOf('.', PublishDestination.truncate(key).length() - 2) + 1) + "#";
     }
 
     /** The peer learns of a subscription only if its user has a permission for some of the messages. */

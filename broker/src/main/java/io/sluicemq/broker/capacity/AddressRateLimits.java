@@ -1,5 +1,6 @@
 package io.sluicemq.broker.capacity;
 
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.BoundedRegistry;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
@@ -55,7 +56,9 @@ public final class AddressRateLimits {
         }
         AddressRule rule = ruleOf(now.settings, key);
         if (!rule.publishRate().isLimited()) {
-            now.unlimited[slot] = key;
+            if (PublishDestination.isCacheable(name)) {
+                now.unlimited[slot] = key;
+            }
             return null;
         }
         return entries.tryRegister(key) instanceof Entry added

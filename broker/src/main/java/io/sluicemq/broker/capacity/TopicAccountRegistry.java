@@ -1,5 +1,6 @@
 package io.sluicemq.broker.capacity;
 
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Bound;
 import io.sluicemq.base.BoundedRegistry;
 import io.sluicemq.base.SnapshotRef;
@@ -60,7 +61,9 @@ public final class TopicAccountRegistry {
             }
             AddressLimits limits = now.settings.topicLimitsOf(topic);
             if (!limits.hasLimit()) {
-                now.unlimited[slot] = topic;
+                if (PublishDestination.isCacheable(topic)) {
+                    now.unlimited[slot] = topic;
+                }
                 return null;
             }
             account = accounts.tryRegister(topic);

@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -369,6 +370,9 @@ public final class BrokerJournal implements JournalListener {
     }
 
     private byte[] names(Message message) {
+        if (!PublishDestination.isCacheable(message.routingKey())) {
+            return MessageRecord.names(message);
+        }
         int hash = message.exchange().hashCode() * 31 + message.routingKey().hashCode();
         int slot = (hash ^ hash >>> 16) & NAME_SLOTS - 1;
         EncodedNames known = names[slot];

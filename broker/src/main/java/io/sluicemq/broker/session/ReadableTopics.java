@@ -24,9 +24,7 @@ final class ReadableTopics {
         List<String> keys = authorizer.permissions().readTopicPatterns().stream()
                 .filter(pattern -> WildcardPattern.of(pattern).overlaps(wanted))
                 .map(pattern -> narrow(filter, pattern)).distinct().toList();
-        return keys.stream().allMatch(key -> PublishDestination.fits(key) && authorizer.mayReadTopics(key))
-                ? keys
-                : List.of();
+        return keys.stream().allMatch(authorizer::mayReadTopics) ? keys : List.of();
     }
 
     /** Replaces the filter's wildcards by the words of a pattern that overlaps it, up to the first {@code #} in either. */

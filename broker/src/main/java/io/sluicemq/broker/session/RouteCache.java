@@ -6,6 +6,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.StripedCounter;
@@ -74,7 +75,9 @@ final class RouteCache {
         if (!plain && message.exceedsKeyLimit()) {
             return PublishRefusal.MATCHING_LIMIT;
         }
-        Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
+        Entry entry = plain && PublishDestination.isCacheable(message.routingKey())
+                ? entry(message.exchange(), message.routingKey())
+                : null;
         Entry cached = entry != null
                 && entry.rules == rules
                 && entry.routingKey.equals(message.routingKey())

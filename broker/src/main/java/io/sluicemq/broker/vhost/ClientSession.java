@@ -1,6 +1,7 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;
@@ -26,6 +27,7 @@ public final class ClientSession {
     private static final long VALUE_BYTES = 144;
     /** A session can always have this many values, so that it stays usable when the memory is exhausted. */
     private static final int MIN_VALUES = 8;
+    private static final int MAX_GUARANTEED_NAME_LENGTH = 520;
     /** The Receive Maximum of MQTT. Clients may ignore it, so more IDs are accepted until half the memory is used. */
     private static final int RECEIVE_MAXIMUM = 1024;
 
@@ -69,7 +71,8 @@ public final class ClientSession {
 
     /** Returns whether topology memory has capacity for a value. */
     public boolean hasCapacityFor(String name) {
-        if (values().size() < MIN_VALUES || values().containsKey(name)) {
+        if ((values().size() < MIN_VALUES && name.length() <= MAX_GUARANTEED_NAME_LENGTH)
+                || values().containsKey(name)) {
             return true;
         }
         boolean excess = receivedIds >= RECEIVE_MAXIMUM && name.startsWith(SessionRecord.RECEIVED);

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class RetainedSearch implements QueueJournal.MessageReadCallback {
     private static final int MAX_TOPICS = 2048;
+    /** A longer topic counts as several. */
+    private static final int CHARS_PER_TOPIC = 256;
     private static final long TOPIC_COST = 64;
     private static final int MAX_BYTES = 32 << 10;
 
@@ -47,17 +49,18 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
 
     void start(TreeMap<Object, LastValueIndex.Value> topics, RetainedTopicIndex.TopicCursor cursor) {
         long bytes = 0;
-        int examined = 0;
+        long examined = 0;
         for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(cursor.from).entrySet()) {
             String topic = (String) entry.getKey();
             if (!topic.startsWith(cursor.prefix) || (cursor.prefix.equals(cursor.key) && !topic.equals(cursor.key))) {
                 break;
-            } else if (++examined > MAX_TOPICS || bytes >= MAX_BYTES) {
+            } else if (examined >= MAX_TOPICS || bytes >= MAX_BYTES) {
                 next = topic;
                 break;
             } else if (cursor.valueOf(topic, entry.getValue()) instanceof LastValueIndex.Value value) {
                 bytes += add(topic, value.sequence());
             }
+            examined += 1 + topic.length() / CHARS_PER_TOPIC;
         }
         if (paged.isEmpty()) {
             onComplete(0, null);

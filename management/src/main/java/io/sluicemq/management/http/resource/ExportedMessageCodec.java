@@ -5,10 +5,12 @@ import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
@@ -83,10 +85,10 @@ final class ExportedMessageCodec {
         death.requireOnly(DEATH_FIELDS, _ -> false);
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.fromLabel(death.text("reason"));
         List<String> keys = json.path("routing_keys").isEmpty() ? List.of() : death.texts("routing_keys");
-        if (reason == null || !Stream.concat(keys.stream(), Stream.of(death.text("queue"), death.text("exchange", ""),
-                death.text("arrival_address", "")))
-                .allMatch(FieldValueConverter::fitsShortString)) {
-            throw ApiException.badRequest("an entry of deaths has an unknown reason, or a name above 255 bytes");
+        if (reason == null || !Stream.of(death.text("queue"), death.text("exchange", "")).allMatch(PublishDestination::fits)
+                || Stream.concat(keys.stream(), Stream.of(death.text("arrival_address", "")))
+                        .anyMatch(key -> key.getBytes(StandardCharsets.UTF_8).length > PublishDestination.MAX_TOPIC_BYTES)) {
+            throw ApiException.badRequest("an entry of deaths has an unknown reason, or a name or key that is too long");
         }
         return new DeadLetterEvent(
                 death.text("queue"), reason, death.bodyNumber("count", 0, Long.MAX_VALUE, 1),

@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeDelivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -55,7 +56,7 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
         if (PublishMetadata.expiryTime(properties) > 0 && message.ttlMillis() != Message.NO_TTL) {
             editor.set(BasicProperty.EXPIRATION, Long.toString(message.ttlMillis()));
         }
-        return new Content(exchange, routingKey, editor.build().bytes(), body);
+        return new Content(exchange, PublishDestination.truncate(routingKey), editor.build().bytes(), body);
     }
 
     @Override

@@ -11,6 +11,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
@@ -433,7 +434,7 @@ final class ChannelConsumeHandler {
     }
 
     private static String routingKey(Message message, @Nullable ConvertedMessageContent converted) {
-        return converted == null ? message.routingKey() : ConvertedMessageContent.truncate(message.routingKey());
+        return converted == null ? message.routingKey() : PublishDestination.truncate(message.routingKey());
     }
 
     private void writeContent(byte[] header, Message message, @Nullable ConvertedMessageContent converted) {

@@ -65,19 +65,6 @@ record ConvertedMessageContent(byte[] header, @Nullable ChunkedBody chunks, Port
         return delivery.expiresAtMillis() == Delivery.NEVER ? null : Long.toString(delivery.expiresAtMillis());
     }
 
-    /** Truncates a name to fit a short string; other protocols allow longer names. */
-    static String truncate(String name) {
-        if (name.getBytes(StandardCharsets.UTF_8).length <= ShortString.MAX_BYTES) {
-            return name;
-        }
-        int end = Math.min(name.length(), ShortString.MAX_BYTES);
-        while (name.substring(0, end).getBytes(StandardCharsets.UTF_8).length > ShortString.MAX_BYTES
-                || Character.isHighSurrogate(name.charAt(end - 1))) {
-            end--;
-        }
-        return name.substring(0, end);
-    }
-
     void write(Amqp091Connection connection, int channel) {
         ContentFrameWriter.write(connection, channel, header, chunks, body.bytes(), body.from(),
                 OutgoingBody.length(chunks, body));

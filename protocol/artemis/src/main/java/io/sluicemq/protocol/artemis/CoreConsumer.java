@@ -3,6 +3,7 @@ package io.sluicemq.protocol.artemis;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.PacketType;
@@ -152,6 +153,10 @@ final class CoreConsumer extends CreditedConsumer {
         long messageId = connection.nextMessageId();
         int count = 1 + Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         long bytes = outgoing.write(connection.writer(), session.options.channel(), id, messageId, address, count);
+        if (!PublishDestination.isCacheable(message.routingKey())) {
+            routingKey = null;
+            address = new byte[] {0};
+        }
         if (outgoing.large()) {
             beginBody();
             large = new LargeDelivery(messageId, outgoing);

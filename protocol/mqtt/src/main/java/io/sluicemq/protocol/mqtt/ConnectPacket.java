@@ -44,8 +44,8 @@ record ConnectPacket(
         if (hasWill) {
             PacketProperties willProperties = readProperties(version, in, PacketProperties.OF_WILL);
             String topic = DataTypeCodec.readString(in);
-            require(TopicNames.isName(topic) && PublishDestination.fits(topic), ReasonCode.INVALID_TOPIC,
-                    "the will topic is empty, has a wildcard or has more than 255 bytes");
+            require(TopicNames.isName(topic) && !TopicNames.isTooDeep(topic), ReasonCode.INVALID_TOPIC,
+                    "the will topic is empty, has a wildcard or has too many levels");
             will = new Packet.Publish(willQos, (flags & 0x20) != 0, 0, TopicNames.toKey(topic), willProperties,
                     DataTypeCodec.readBinary(in), StoredBody.NONE);
         }

@@ -12,6 +12,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.FramedBody;
@@ -186,11 +187,12 @@ final class DeliveryTracker {
         long expiresAt =
                 delivery != null ? delivery.expiresAtMillis() : message.publishedMillis() + message.ttlMillis();
         String key = delivery != null ? delivery.arrivalAddress() : message.address();
-        if (!key.equals(lastKey)) {
+        byte[] topic = key.equals(lastKey) ? lastTopic : TopicNames.toName(key).getBytes(UTF_8);
+        if (PublishDestination.isCacheable(key)) {
             lastKey = key;
-            lastTopic = TopicNames.toName(key).getBytes(UTF_8);
+            lastTopic = topic;
         }
-        byte[] start = encode(message, content, entry, match, resent != null, expiresAt);
+        byte[] start = encode(topic, message, content, entry, match, resent != null, expiresAt);
         if (start == null) {
             refuse(delivery, key, "the message exceeds the client's maximum packet size");
             onDone.run();
@@ -221,7 +223,8 @@ final class DeliveryTracker {
 
     /** Removes a message that the client cannot receive. The delivery is null for a retained message. */
     void refuse(@Nullable Delivery delivery, String key, String reason) {
-        connection.log().log(LogEvent.SESSION_ERROR, "Cannot deliver a message of topic '{}': {}", key, reason);
+        connection.log().log(LogEvent.SESSION_ERROR, "Cannot deliver a message of topic '{}': {}",
+                PublishDestination.truncate(key), reason);
         if (delivery != null) {
             delivery.origin().explainRejection(RejectionDetails.of(reason));
         }
@@ -242,12 +245,13 @@ final class DeliveryTracker {
     }
 
     /** Returns a PUBLISH without its payload, or null if the packet would be too large for the client. */
-    private byte @Nullable [] encode(Message message, ForeignMessageCache.Converted<byte[]> content, InFlight entry,
+    private byte @Nullable [] encode(byte[] topic, Message message, ForeignMessageCache.Converted<byte[]> content, InFlight entry,
             Match match, boolean duplicate, long expiresAtMillis) {
         boolean expires = message.ttlMillis() != Message.NO_TTL && expiresAtMillis != Delivery.NEVER;
-        int forwarded = content.header().length - MqttMessageFormat.PROPERTIES_AT;
+        int forwardedAt = MqttMessageFormat.forwardedAt(content.header());
+        int forwarded = content.header().length - forwardedAt;
         int properties = forwarded + match.ids().length + (expires ? 1 + Integer.BYTES : 0);
-        int header = 2 + lastTopic.length + (entry.qos > 0 ? 2 : 0)
+        int header = 2 + topic.length + (entry.qos > 0 ? 2 : 0)
                 + (connection.isVersion5() ? DataTypeCodec.varintBytes(properties) + properties : 0);
         long length = (long) header + OutgoingBody.length(message.chunks(), content.body());
         if (length > DataTypeCodec.MAX_VARINT
@@ -257,13 +261,13 @@ final class DeliveryTracker {
         byte[] start = new byte[1 + DataTypeCodec.varintBytes(length) + header];
         ByteBuf out = Unpooled.wrappedBuffer(start).clear();
         out.writeByte(Packet.PUBLISH << 4 | (duplicate ? 8 : 0) | entry.qos << 1 | (match.retain() ? 1 : 0));
-        DataTypeCodec.writeBinary(DataTypeCodec.writeVarint(out, (int) length), lastTopic);
+        DataTypeCodec.writeBinary(DataTypeCodec.writeVarint(out, (int) length), topic);
         if (entry.qos > 0) {
             out.writeShort(entry.packetId);
         }
         if (connection.isVersion5()) {
             DataTypeCodec.writeVarint(out, properties)
-                    .writeBytes(content.header(), MqttMessageFormat.PROPERTIES_AT, forwarded)
+                    .writeBytes(content.header(), forwardedAt, forwarded)
                     .writeBytes(match.ids());
             if (expires) {
                 long seconds = Math.ceilDiv(expiresAtMillis - connection.loop().currentTimeMillis(), 1000);

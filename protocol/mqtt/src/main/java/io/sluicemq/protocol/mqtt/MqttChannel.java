@@ -80,8 +80,8 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
     @Override
     public int sizeBytes(Packet packet) {
         return PACKET_BYTES + switch (packet) {
-            case Packet.Publish each -> PublishDestination.MAX_KEY_BYTES + each.body().length
-                    + 2 * each.properties().forwarded.length;
+            case Packet.Publish each -> PublishDestination.MAX_KEY_BYTES + each.contentBytes()
+                    + each.properties().forwarded.length;
             case Packet.Denied each -> sizeBytes(each.publish());
             case Packet.Filters each -> each.bytes() + PACKET_BYTES * each.filters().size();
             default -> 0;

@@ -178,8 +178,7 @@ final class MqttConnection extends ProtocolConnection {
         BrokerError refusal =
                 last == null ? null : session().producers().checkPublishAccess(TOPIC_EXCHANGE, last.key());
         if (last != null && refusal == null) {
-            refusal = session().connectionMemory().reserve(
-                    (long) Message.OVERHEAD_BYTES + last.body().length + last.properties().forwarded.length);
+            refusal = session().connectionMemory().reserve((long) Message.OVERHEAD_BYTES + last.contentBytes());
         }
         if (refusal != null) {
             refuse(refusal);

@@ -141,7 +141,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
             connection.submit(new Packet.Denied(publish, error));
         } else {
             incomplete = publish;
-            connection.inbound().addPartialBytes(properties.forwarded.length);
+            connection.inbound().addPartialBytes(publish.contentBytes());
             body.begin(bodyBytes);
             connection.parkedPublishes().beforeBody(AddressOperations.TOPIC_EXCHANGE, key, qos > 0, bodyBytes);
         }
@@ -152,7 +152,6 @@ final class MqttDecoder implements BodyAssembler.Listener {
             return topic;
         }
         require(alias > 0 && alias <= MAX_ALIASES, ReasonCode.INVALID_ALIAS, "the topic alias is out of range");
-        require(PublishDestination.fits(topic), ReasonCode.INVALID_TOPIC, "the topic has more than 255 bytes");
         if (aliases == null) {
             aliases = new String[MAX_ALIASES];
         }
@@ -175,8 +174,8 @@ final class MqttDecoder implements BodyAssembler.Listener {
         require(!topic.isEmpty(), PROTOCOL_ERROR, "a PUBLISH has neither a topic nor a known alias");
         if (!topic.equals(lastTopic)) {
             require(TopicNames.isName(topic), ReasonCode.INVALID_TOPIC, "a topic name has a wildcard");
-            if (!PublishDestination.fits(topic)) {
-                return null;
+            if (!PublishDestination.isCacheable(topic)) {
+                return TopicNames.isTooDeep(topic) ? null : TopicNames.toKey(topic);
             }
             lastTopic = topic;
             lastKey = TopicNames.toKey(topic);
@@ -197,7 +196,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
     public void onComplete(byte[] bytes, StoredBody stored) {
         Packet.Publish publish = requireNonNull(incomplete);
         incomplete = null;
-        connection.inbound().addPartialBytes(-publish.properties().forwarded.length);
+        connection.inbound().addPartialBytes(-publish.contentBytes());
         connection.submit(publish.withBody(bytes, stored));
     }
 

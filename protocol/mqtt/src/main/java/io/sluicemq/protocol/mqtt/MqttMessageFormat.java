@@ -10,6 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.ValueText;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -38,7 +39,8 @@ import org.jspecify.annotations.Nullable;
  * The format of MQTT messages, whose topic is their routing key. Its header is:
  *
  * <pre>
- *  qos (u8) retain (u8) sender (i64) id (i64) properties
+ *  qos (u8) flags (u8) sender (i64) id (i64) properties
+ *  flags = 1: retain; 2: the first property is {@link #TOPIC_PROPERTY}, which MQTT subscribers do not receive
  * </pre>
  *
  * {@code sender} is a hash of the client ID, for No Local. {@code id} identifies the message across restarts, so that
@@ -46,7 +48,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
     static final MqttMessageFormat INSTANCE = new MqttMessageFormat();
-    static final int PROPERTIES_AT = 18;
+    private static final int PROPERTIES_AT = 18;
+    private static final int RETAIN = 1;
+    private static final int LONG_TOPIC = 2;
+
+    /**
+     * The user property for a topic above 255 bytes. It reaches the consumers whose protocol truncates the routing key,
+     * and makes the topic count against every limit on the size of messages.
+     */
+    private static final byte[] TOPIC_PROPERTY = "x-mqtt-topic".getBytes(UTF_8);
 
     /** Some clients close the connection when they receive a control character or a non-character. */
     private static final Pattern DISALLOWED = Pattern.compile("[\\p{Cc}\\p{Cs}\\p{IsNoncharacter_Code_Point}]");
@@ -68,7 +78,30 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
 
     static byte[] header(int qos, boolean retain, long sender, long id, byte[] properties) {
         return ByteBuffer.allocate(PROPERTIES_AT + properties.length)
-                .put((byte) qos).put((byte) (retain ? 1 : 0)).putLong(sender).putLong(id).put(properties).array();
+                .put((byte) qos).put((byte) (retain ? RETAIN : 0)).putLong(sender).putLong(id).put(properties).array();
+    }
+
+    static byte[] header(Packet.Publish packet, String key, long sender, long id) {
+        byte[] forwarded = packet.properties().forwarded;
+        if (PublishDestination.fits(key)) {
+            return header(packet.qos(), packet.retain(), sender, id, forwarded);
+        }
+        ByteBuf all = Unpooled.buffer().writeByte(PacketProperties.USER);
+        DataTypeCodec.writeBinary(all, TOPIC_PROPERTY);
+        DataTypeCodec.writeBinary(all, TopicNames.toName(key).getBytes(UTF_8));
+        byte[] header = header(packet.qos(), packet.retain(), sender, id, ByteBufUtil.getBytes(all.writeBytes(forwarded)));
+        header[1] |= LONG_TOPIC;
+        return header;
+    }
+
+    /** Returns the offset of the properties that MQTT subscribers receive. */
+    static int forwardedAt(byte[] header) {
+        if ((header[1] & LONG_TOPIC) == 0) {
+            return PROPERTIES_AT;
+        }
+        ByteBuf in = Unpooled.wrappedBuffer(header).skipBytes(PROPERTIES_AT + 1);
+        in.skipBytes(in.readUnsignedShort());
+        return in.skipBytes(in.readUnsignedShort()).readerIndex();
     }
 
     static int qos(byte[] header) {
@@ -76,7 +109,7 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
     }
 
     static boolean retain(byte[] header) {
-        return header[1] != 0;
+        return (header[1] & RETAIN) != 0;
     }
 
     static long sender(byte[] header) {
@@ -111,7 +144,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
     public boolean isValidHeader(byte[] header) {
         try {
             view(header);
-            return qos(header) >= 0 && qos(header) <= 2;
+            return qos(header) >= 0 && qos(header) <= 2
+                    && ((header[1] & LONG_TOPIC) == 0 || header[PROPERTIES_AT] == PacketProperties.USER);
         } catch (MqttException | IndexOutOfBoundsException e) {
             return false;
         }

@@ -80,7 +80,7 @@ final class MqttProducer extends ParkingProducer {
         nextId += 2;
         return packet.stored().attachTo(new Message(
                 MqttMessageFormat.INSTANCE, TOPIC_EXCHANGE, key, List.of(),
-                MqttMessageFormat.header(packet.qos(), packet.retain(), sender, nextId, packet.properties().forwarded),
+                MqttMessageFormat.header(packet, key, sender, nextId),
                 packet.body(), packet.qos() > 0, PortableMessage.DEFAULT_JMS_PRIORITY,
                 expirySeconds < 0 ? Message.NO_TTL : expirySeconds * 1000, connection.session()))
                 .scope(packet.retain() ? AddressScope.RETAINED : AddressScope.NONE);
@@ -93,7 +93,7 @@ final class MqttProducer extends ParkingProducer {
         } else if (packet.qos() == 2 && unreleased >= MqttConnection.RECEIVE_MAXIMUM && connection.isVersion5()) {
             connection.fail(ReasonCode.RECEIVE_MAXIMUM_EXCEEDED, "the client has exceeded the Receive Maximum");
         } else if (key == null) {
-            refuse(packet, ReasonCode.INVALID_TOPIC, "the topic has more than 255 bytes");
+            refuse(packet, ReasonCode.INVALID_TOPIC, TopicNames.TOO_DEEP);
         } else if (packet.qos() == 0) {
             publishUnacknowledged(toMessage(packet, key));
         } else if (packet.qos() == 1 || !receiving.containsKey(packet.packetId())) {

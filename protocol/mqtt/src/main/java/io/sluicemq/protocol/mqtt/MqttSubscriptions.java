@@ -12,6 +12,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.TopicFilterMap;
@@ -106,7 +107,7 @@ final class MqttSubscriptions {
     }
 
     private static long bytesOf(String key) {
-        return SUBSCRIPTION_BYTES + (TopicNames.hasWildcard(key) ? 2L * key.length() : 0);
+        return SUBSCRIPTION_BYTES + (TopicNames.hasWildcard(key) || !PublishDestination.fits(key) ? 2L * key.length() : 0);
     }
 
     /** Runs asynchronous steps one after another, without recursion. Later packets wait meanwhile. */

@@ -1,7 +1,9 @@
 package io.sluicemq.protocol.mqtt;
 
+import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -23,10 +25,16 @@ sealed interface Packet {
     int PINGRESP = 13;
     int DISCONNECT = 14;
 
-    /** @param key null if the topic is too long */
+    /** @param key null if the topic has too many levels */
     record Publish(
             int qos, boolean retain, int packetId, @Nullable String key, PacketProperties properties, byte[] body,
             StoredBody stored) implements Packet {
+
+        /** Estimates the heap of its message, without the fixed overhead. A long topic is in the header too. */
+        int contentBytes() {
+            int topicBytes = key == null || PublishDestination.fits(key) ? 0 : 2 * key.length() + ByteBufUtil.utf8Bytes(key);
+            return topicBytes + properties.forwarded.length + body.length;
+        }
 
         Publish withBody(byte[] bytes, StoredBody chunks) {
             return new Publish(qos, retain, packetId, key, properties, bytes, chunks);

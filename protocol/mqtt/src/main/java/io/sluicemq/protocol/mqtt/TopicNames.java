@@ -8,10 +8,18 @@ import org.jspecify.annotations.Nullable;
 final class TopicNames {
     private static final String SHARED = "$share/";
 
+    /** Bounds the work and the recursion of matching. Mosquitto accepts about 200 levels. */
+    private static final int MAX_LEVELS = 256;
+    static final String TOO_DEEP = "the topic has more than " + MAX_LEVELS + " levels";
+
     private TopicNames() {}
 
     static boolean isName(String topic) {
         return !topic.isEmpty() && topic.indexOf('+') < 0 && topic.indexOf('#') < 0;
+    }
+
+    static boolean isTooDeep(String topic) {
+        return topic.length() >= MAX_LEVELS && topic.chars().filter(each -> each == '/').count() >= MAX_LEVELS;
     }
 
     /** Swaps the separators and the single-level wildcards, which is its own inverse. */
@@ -34,11 +42,11 @@ final class TopicNames {
         return key.isEmpty() ? "_" : toKey(key).replace('+', '_').replace('#', '_').replace('\0', '_');
     }
 
-    /** Returns null if the filter is invalid, or too long for a binding key. */
+    /** Returns null if the filter is invalid, or has too many levels. */
     static @Nullable Subscription parseFilter(String text, long options) {
         String[] parts = text.startsWith(SHARED) ? text.split("/", 3) : new String[] {"", "", text};
         if (parts.length < 3 || parts[2].isEmpty() || (text.startsWith(SHARED) && !isName(parts[1]))
-                || !PublishDestination.fits(parts[1]) || !PublishDestination.fits(parts[2])) {
+                || isTooDeep(parts[2])) {
             return null;
         }
         String[] levels = parts[2].split("/", -1);

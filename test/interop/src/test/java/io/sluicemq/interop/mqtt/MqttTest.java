@@ -311,10 +311,10 @@ class MqttTest {
     @Test
     void shouldRefuseInvalidNamesAndLogins() throws IOException {
         RawMqttClient client = connect();
-        for (String filter : List.of("a/#/b", "a+", "$share/g", "$share/+/a", "x".repeat(256))) {
+        for (String filter : List.of("a/#/b", "a+", "$share/g", "$share/+/a", "/".repeat(256))) {
             assertThat(client.subscribe(filter, 0, "")).isEqualTo(0x8F);
         }
-        assertThat(client.send("x".repeat(256), QOS1, "")).isEqualTo(0x90);
+        assertThat(client.send("/".repeat(256), QOS1, "")).isEqualTo(0x90);
         RawMqttClient anonymous = dial(4);
         anonymous.writeConnect("", false, "", null, "guest", "guest");
         assertThat(anonymous.expect(CONNACK).reason()).isEqualTo(2);

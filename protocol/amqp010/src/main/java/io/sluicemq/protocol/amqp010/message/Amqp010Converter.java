@@ -6,6 +6,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
@@ -119,7 +120,7 @@ final class Amqp010Converter {
                 .set("priority", portable.jmsPriority())
                 .set("delivery-mode", message.durable() ? TransferHeader.PERSISTENT : TransferHeader.NON_PERSISTENT)
                 .set("exchange", message.exchange())
-                .set("routing-key", message.routingKey());
+                .set("routing-key", PublishDestination.truncate(message.routingKey()));
         if (message.ttlMillis() != Message.NO_TTL) {
             delivery.set("ttl", message.ttlMillis());
         }

@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.common.connection.OutgoingBody;
@@ -47,7 +48,7 @@ public record TransferContent(byte[] header, @Nullable ChunkedBody chunks, Body.
         StructBuilder routing = header.delivery().toBuilder()
                 .set("redelivered", delivery.redelivered() || header.delivery().has("redelivered"))
                 .set("exchange", message.exchange())
-                .set("routing-key", message.routingKey());
+                .set("routing-key", PublishDestination.truncate(message.routingKey()));
         if (delivery.expiresAtMillis() == Delivery.NEVER || !message.deaths().isEmpty()) {
             routing.remove("ttl").remove("expiration");
         } else if (header.delivery().has("ttl")) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.topology.PublishDestination;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -33,6 +34,7 @@ public final class StoredMessageCodec {
     private static final String DUE_KEY = "x-sluice-due";
     private static final byte[] DUE_KEY_BYTES = Amqp10MessageParser.ascii(DUE_KEY);
     private static final int MAX_NAME_BYTES = 255;
+    private static final int MAX_KEY_BYTES = PublishDestination.MAX_TOPIC_BYTES;
     private static final int MAX_ITEMS = 0xFFFF;
     private static final int ABSENT = -1;
 
@@ -154,14 +156,14 @@ public final class StoredMessageCodec {
                 throw new MalformedMessageException("forwarded message has an unknown format or invalid content");
             }
             Message message = parsed.stored().attachTo(new Message(
-                    format, text(in, MAX_NAME_BYTES), text(in, MAX_NAME_BYTES), texts(in, MAX_ITEMS, MAX_ITEMS), header,
+                    format, text(in, MAX_NAME_BYTES), text(in, MAX_KEY_BYTES), texts(in, MAX_ITEMS, MAX_ITEMS), header,
                     body, in.get() != 0, in.get() & 0xFF, Math.max(Message.NO_TTL, in.getLong()), null));
             if (parsed.deliveryAnnotation(DUE_KEY_BYTES) instanceof byte[] due) {
                 message.notBefore(Math.max(0, ByteBuffer.wrap(due).getLong()));
             }
             List<String> path = texts(in, MAX_PATH_NODES, MAX_NODE_BYTES);
             return message.group(format.group(message)).forwarded(path.equals(previous) ? previous : path, deaths(in))
-                    .hiddenKeys(in.hasRemaining() ? texts(in, MAX_ITEMS, MAX_NAME_BYTES) : List.of());
+                    .hiddenKeys(in.hasRemaining() ? texts(in, MAX_ITEMS, MAX_KEY_BYTES) : List.of());
         } catch (BufferUnderflowException | IllegalArgumentException e) {
             throw new MalformedMessageException("forwarded message has a malformed " + KEY + " annotation");
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
@@ -40,7 +41,8 @@ final class ChannelStopPolicy {
         void add(Message message) {
             if (exchange == null) {
                 exchange = message.exchange();
-                routingKey = message.routingKey();
+                several = !PublishDestination.isCacheable(message.routingKey());
+                routingKey = several ? "" : message.routingKey();
             } else if (!several) {
                 several = !exchange.equals(message.exchange()) || !routingKey.equals(message.routingKey());
             }

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,7 +36,8 @@ final class RecentPublishTargets {
 
     void count(String exchange, String routingKey) {
         if (latest == null || !latest.matches(exchange, routingKey)) {
-            latest = find(exchange, routingKey);
+            latest = find(exchange,
+                    PublishDestination.isCacheable(routingKey) ? routingKey : PublishDestination.truncate(routingKey));
         }
         latest.messages++;
     }
