@@ -10,6 +10,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
@@ -134,6 +135,11 @@ public final class QueueConsumerOperations {
             consumer.end();
             return;
         }
+        if (consumer != queue.consumers.active() || consumer.unsettled() == 0) {
+            queue.consumers.replaceIfActive(consumer);
+        } else {
+            replaceAfterRequeues(consumer);
+        }
         end(consumer);
         count(consumer, -1);
         boolean delete = queue.slowConsumers.onConsumerRemoved(consumer);
@@ -151,6 +157,24 @@ public final class QueueConsumerOperations {
         }
         queue.expiryTimer.restart();
         queue.dispatcher.dispatch();
+    }
+
+    /**
+     * A closing channel returns its deliveries when the cancellation has completed, or in the task after that. The next
+     * single active consumer waits for them, so that it receives the messages in order. The extra task on this loop lets
+     * the response to the cancellation go first.
+     */
+    private void replaceAfterRequeues(QueueConsumer consumer) {
+        Loop here = queue.loop();
+        Loop client = consumer.clientLoop();
+        Runnable replace = () -> {
+            queue.consumers.replaceIfActive(consumer);
+            if (!queue.isRemoved()) {
+                queue.dispatcher.dispatch();
+            }
+        };
+        here.execute(() -> consumer.afterDeliveries(
+                () -> here.send(client, () -> client.execute(() -> client.send(here, replace)))));
     }
 
     /** Cancels a consumer on the broker's initiative; returns false if it had already ended. */

@@ -388,6 +388,7 @@ final class QueueCoordinator extends QueueState {
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
             consumer.onQueueDeleted(loop());
             consumers.remove(consumer);
+            consumers.replaceIfActive(consumer);
             consumerOperations.end(consumer);
             consumerOperations.count(consumer, -1);
             ConsumerTarget sink = consumer.sink();

@@ -157,6 +157,7 @@ public final class QueueConsumers {
         offer(consumer);
     }
 
+    /** A single active consumer keeps the others waiting until {@link #replaceIfActive}. */
     public boolean remove(QueueConsumer consumer) {
         int index = all.indexOf(consumer);
         if (index < 0) {
@@ -181,6 +182,11 @@ public final class QueueConsumers {
             rotation(consumer.rank()).available.remove(consumer);
             consumer.inRotation = false;
         }
+        return true;
+    }
+
+    /** Activates the successor of a removed consumer. */
+    public void replaceIfActive(QueueConsumer consumer) {
         if (consumer == active) {
             active = null;
             for (QueueConsumer next : all) {
@@ -194,7 +200,17 @@ public final class QueueConsumers {
                 all.forEach(this::offer);
             }
         }
-        return true;
+    }
+
+    /**
+     * Returns a consumer to the end of the rotation after a delivery, even without capacity. As in RabbitMQ, it loses
+     * its place only if it still has none at its next turn.
+     */
+    public void keepTurn(QueueConsumer consumer) {
+        if (!consumer.inRotation && !consumer.hasEnded()) {
+            consumer.inRotation = true;
+            rotation(consumer.rank()).available.addLast(consumer);
+        }
     }
 
     /** Adds a consumer to the rotation if it can take a message and is not already there. */

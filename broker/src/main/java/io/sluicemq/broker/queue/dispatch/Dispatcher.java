@@ -200,6 +200,9 @@ public final class Dispatcher {
         take(entry, receiver);
         queue.consumers.offer(receiver);
         queue.consumers.offer(consumer);
+        if (!filters) {
+            queue.consumers.keepTurn(consumer);
+        }
         entry.deliver(queue.loop());
         return true;
     }

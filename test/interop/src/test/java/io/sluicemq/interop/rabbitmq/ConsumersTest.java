@@ -370,4 +370,38 @@ class ConsumersTest {
         assertThat(InteropFixture.consume(lab.connect().createChannel(), queue, false).tag())
                 .isNotEqualTo(InteropFixture.consume(lab.connect().createChannel(), queue, false).tag());
     }
+
+    @Test
+    @Spec("RabbitMQ x-single-active-consumer")
+    void shouldRequeueBeforeTheNextSingleActiveConsumerReceives(InteropFixture lab) throws Exception {
+        String queue = lab.queue(table("x-single-active-consumer", true));
+        DeliveryRecorder first = consumeWithPrefetch(lab, queue, 2);
+        DeliveryRecorder second = lab.consume(queue);
+        lab.sendNumbers(queue, 1, 4);
+        assertThat(first.bodies(2)).containsExactly("1", "2");
+        first.getChannel().close();
+        assertThat(second.bodies(4)).containsExactly("1", "2", "3", "4");
+    }
+
+    @Test
+    @Spec("0-9-1 basic.qos")
+    void shouldKeepTheTurnOfAConsumerThatAcknowledgesInTime(InteropFixture lab) throws Exception {
+        String queue = lab.queue();
+        DeliveryRecorder limited = consumeWithPrefetch(lab, queue, 1);
+        DeliveryRecorder unlimited = lab.consume(queue);
+        lab.send(queue, "1", "2");
+        assertThat(limited.bodies(1)).containsExactly("1");
+        assertThat(unlimited.bodies(1)).containsExactly("2");
+        limited.getChannel().basicAck(1, false);
+        limited.getChannel().queueDeclarePassive(queue);
+        lab.send(queue, "3");
+        assertThat(limited.bodies(1)).containsExactly("3");
+    }
+
+    private static DeliveryRecorder consumeWithPrefetch(InteropFixture lab, String queue, int prefetch) throws Exception {
+        DeliveryRecorder recorder = new DeliveryRecorder(lab.channel());
+        recorder.getChannel().basicQos(prefetch);
+        recorder.getChannel().basicConsume(queue, false, recorder);
+        return recorder;
+    }
 }
