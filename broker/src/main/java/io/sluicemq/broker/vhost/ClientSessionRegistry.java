@@ -239,6 +239,9 @@ public final class ClientSessionRegistry {
         boolean delayed = will != null && will.delayMillis() > 0 && !ends;
         UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
         session.holder = null;
+        if (!ends) {
+            setOfflineTopics(session); // the session may subscribe to its own will
+        }
         if (will != null && !delayed) {
             publishWill(requireNonNull(user), session.state.clientId(), will.message());
         }
@@ -246,7 +249,6 @@ public final class ClientSessionRegistry {
             end(session);
         } else {
             session.closedNanos = 0;
-            setOfflineTopics(session);
             State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,

@@ -37,6 +37,13 @@ final class DeliveryTracker {
 
     private static final int MAX_HELD_BYTES = 64 << 10;
     private static final int MAX_PACKET_ID = 0xFFFF;
+
+    /**
+     * Version 3 has no Receive Maximum. A Mosquitto bridge, which need not identify itself, acknowledges and discards
+     * what it receives while this many messages await their PUBREL.
+     */
+    private static final int MAX_QOS_2_IN_VERSION_3 = 20;
+
     private static final byte[] NO_BYTES = {};
 
     /**
@@ -93,6 +100,7 @@ final class DeliveryTracker {
     private final ArrayDeque<Held> held = new ArrayDeque<>(0);
     private long heldBytes;
     private int inFlight;
+    private int inFlightWithQos2;
     private int lastPacketId;
     private String lastKey = "";
     private byte[] lastTopic = TopicNames.toName("").getBytes(UTF_8);
@@ -142,7 +150,7 @@ final class DeliveryTracker {
 
     boolean canSend() {
         return inFlight < (memoryShort ? 1 : quota) && heldBytes < MAX_HELD_BYTES && entries.size() < MAX_PACKET_ID
-                && !stopped;
+                && (inFlightWithQos2 < MAX_QOS_2_IN_VERSION_3 || connection.isVersion5()) && !stopped;
     }
 
     boolean awaitsMessages() {
@@ -151,6 +159,16 @@ final class DeliveryTracker {
 
     boolean awaits(byte[] header) {
         return findAwaited(MqttMessageFormat.id(header)) != null;
+    }
+
+    /** Returns whether an earlier connection sent this message before all other awaited ones. */
+    boolean awaitsFirst(byte[] header) {
+        return !awaited.isEmpty() && awaited.getFirst().messageId == MqttMessageFormat.id(header);
+    }
+
+    /** Returns whether an awaited message was sent before the one with this identifier. */
+    boolean awaitsBefore(int packetId) {
+        return !awaited.isEmpty() && (short) (awaited.getFirst().packetId - packetId) < 0;
     }
 
     private @Nullable InFlight findAwaited(long messageId) {
@@ -177,8 +195,9 @@ final class DeliveryTracker {
      *
      * @param delivery null for a retained message
      * @param onDone runs when the client has the message, or cannot receive it
+     * @return the packet identifier, or 0
      */
-    void send(Message message, ForeignMessageCache.Converted<byte[]> content, @Nullable Delivery delivery, Match match,
+    int send(Message message, ForeignMessageCache.Converted<byte[]> content, @Nullable Delivery delivery, Match match,
             Runnable onDone) {
         long messageId = MqttMessageFormat.id(content.header());
         InFlight resent = findAwaited(messageId);
@@ -197,7 +216,7 @@ final class DeliveryTracker {
             refuse(delivery, key, "the message exceeds the client's maximum packet size");
             onDone.run();
             notifyLater();
-            return;
+            return 0;
         }
         if (qos == 2 && resent == null) {
             state.putUnchecked(entry.name(), messageId);
@@ -211,14 +230,16 @@ final class DeliveryTracker {
         entry.onDone = onDone;
         if (qos > 0) {
             entries.put(entry.packetId, entry);
-            inFlight++;
+            count(entry, onDone);
         }
         hold(new Held(entry, start, message, content.body()));
+        return entry.packetId;
     }
 
     private void count(InFlight entry, Runnable onDone) {
         entry.onDone = onDone;
         inFlight++;
+        inFlightWithQos2 += entry.qos == 2 ? 1 : 0;
     }
 
     /** Removes a message that the client cannot receive. The delivery is null for a retained message. */
@@ -342,6 +363,7 @@ final class DeliveryTracker {
             entries.remove(packetId);
             inFlight--;
             if (entry.qos == 2) {
+                inFlightWithQos2--;
                 state.remove(entry.name());
             }
             memoryShort = memoryShort && state.isMemoryShort();

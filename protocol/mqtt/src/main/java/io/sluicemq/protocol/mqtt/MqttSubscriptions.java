@@ -224,6 +224,7 @@ final class MqttSubscriptions {
             return;
         }
         retained.add(granted, "", () -> add(granted, Callback.then(() -> {
+            system.addRetained(granted.key());
             if (retained.has(granted.key())) {
                 accept.run();
             } else {
@@ -244,7 +245,7 @@ final class MqttSubscriptions {
                             == null) {
                 connection.session().connectionMemory().adjust(bytesOf(key));
             }
-            system.onSubscribed(key);
+            system.startUpdates(key);
             consume(subscription, callback);
         }, callback::onFailure));
     }

@@ -9,10 +9,12 @@ import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import java.util.ArrayDeque;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -21,20 +23,26 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends the retained messages of new subscriptions (MQTT 5.0 §3.3.1.3). The session's queue delivers its older
  * messages first and then waits, which keeps the order of each topic. The session stores where an interrupted search
- * must continue.
+ * must continue, and the messages that were in flight keep their place among the redeliveries (§4.6).
  */
 @LoopOwned
 final class RetainedSender {
     private static final String PREFIX = "t";
     static final int SEARCH_BYTES = 768;
 
+    /** Bounds the topics that are kept for the messages in flight. */
+    private static final int MAX_IN_FLIGHT_CHARS = 64 << 10;
+
     private static final class Search {
         final String key;
         final DeliveryTracker.Match match;
         final RetainedMessages.Snapshot snapshot;
         boolean awaitsBacklog;
-        /** The topics of the messages that the client does not have yet, in ascending order. */
-        final Set<String> unacknowledged = new LinkedHashSet<>();
+        /** The topics of the messages that the client does not have yet, in ascending order, with a packet identifier or 0. */
+        final LinkedHashMap<String, Integer> unacknowledged = new LinkedHashMap<>();
+
+        /** While it repeats what an earlier connection had in flight, the first packet identifier; otherwise 0. */
+        int resendId;
 
         final ArrayDeque<Message> unsent = new ArrayDeque<>(0);
         @Nullable
@@ -57,6 +65,7 @@ final class RetainedSender {
     private final LinkedHashMap<String, Search> searches = new LinkedHashMap<>(0);
 
     private final Set<Search> sent = new HashSet<>(0);
+    private int inFlightChars;
     private boolean waiting;
     private boolean closed;
 
@@ -106,11 +115,20 @@ final class RetainedSender {
      * @param subscriptions returns null for a binding key that has no subscription
      */
     void restore(List<Consumer<Runnable>> steps, Function<String, @Nullable Subscription> subscriptions) {
-        state.values().keySet().stream().filter(name -> name.startsWith(PREFIX)).forEach(name -> steps.add(next -> {
+        Map<String, Long> resendIds = state.values();
+        List<String> names = resendIds.keySet().stream().filter(name -> name.startsWith(PREFIX))
+                .sorted(Comparator.comparing(name -> resendIds.getOrDefault(name, 0L) - 1, Long::compareUnsigned)) // 0 is last
+                .toList();
+        names.forEach(name -> steps.add(next -> {
             String[] parts = name.substring(PREFIX.length()).split("\0", 2);
             state.remove(name);
             if (subscriptions.apply(parts[0]) instanceof Subscription subscription) {
-                add(subscription, parts[1], next);
+                add(subscription, parts[1], () -> {
+                    if (searches.get(parts[0]) instanceof Search search) {
+                        search.resendId = resendIds.getOrDefault(name, 0L).intValue();
+                    }
+                    next.run();
+                });
             } else {
                 next.run();
             }
@@ -119,7 +137,15 @@ final class RetainedSender {
 
     /** Returns whether a delivery of the session's queue may be sent before the remaining retained messages. */
     boolean yieldsTo(Delivery delivery) {
-        return isIdle() || searches.firstEntry().getValue().snapshot.follows(delivery);
+        if (isIdle()) {
+            return true;
+        }
+        Search search = searches.firstEntry().getValue();
+        return search.snapshot.follows(delivery) && !isResendDue(search);
+    }
+
+    private boolean isResendDue(Search search) {
+        return search.resendId != 0 && !deliveries.awaitsBefore(search.resendId);
     }
 
     boolean awaitsBacklog() {
@@ -136,15 +162,22 @@ final class RetainedSender {
 
     /** Sends as much as the client accepts. Returns whether the session's queue has the next turn. */
     boolean send() {
-        while (!waiting && !isIdle() && !awaitsBacklog()) {
+        while (!waiting && !isIdle() ) {
             Search search = searches.firstEntry().getValue();
-            if (search.unsent.isEmpty() && search.next != null) {
+            search.awaitsBacklog &= !isResendDue(search);
+            if (search.awaitsBacklog) {
+                break;
+            } else if (search.unsent.isEmpty() && search.next != null) {
                 waiting = true;
                 search.snapshot.read(Callback.of(batch -> onFound(search, batch),
                         error -> connection.fail(ReasonCode.of(error), ClientError.of(error).description())));
             } else if (search.unsent.isEmpty()) {
                 remove(search.key);
-            } else if (!deliveries.canSend()) {
+            } else if (search.resendId != 0
+                    && !deliveries.awaitsFirst(MqttMessageFormat.toMqtt(search.unsent.getFirst()).header())) {
+                search.resendId = 0; // this value may be newer than the queued messages
+                search.awaitsBacklog = search.snapshot.hasBacklog();
+            } else if (!deliveries.canSend() || inFlightChars > MAX_IN_FLIGHT_CHARS) {
                 break;
             } else if (!connection.output().isWritable()) {
                 waiting = true;
@@ -159,12 +192,15 @@ final class RetainedSender {
     private void send(Search search, Message message) {
         String topic = message.routingKey();
         sent.add(search);
-        deliveries.send(message, MqttMessageFormat.toMqtt(message), null, search.match, () -> {
+        inFlightChars += topic.length();
+        int packetId = deliveries.send(message, MqttMessageFormat.toMqtt(message), null, search.match, () -> {
+            inFlightChars -= topic.length();
             search.unacknowledged.remove(topic);
             if (search.unacknowledged.isEmpty()) {
                 sent.remove(search);
             }
         });
+        search.unacknowledged.replace(topic, packetId);
         release(message);
     }
 
@@ -175,7 +211,7 @@ final class RetainedSender {
                 message.releaseBody();
             } else {
                 connection.session().producers().addBufferedBytes(message.memoryBytes());
-                search.unacknowledged.add(message.routingKey());
+                search.unacknowledged.put(message.routingKey(), 0);
                 search.unsent.add(message);
             }
         }
@@ -193,9 +229,11 @@ final class RetainedSender {
         closed = true;
         sent.addAll(searches.values());
         for (Search search : sent) {
-            String from = search.unacknowledged.stream().findFirst().orElse(search.next);
+            String from = search.unacknowledged.keySet().stream().findFirst().orElse(search.next);
             if (from != null && connection.keepsSession()) {
-                var _ = state.put(PREFIX + search.key + "\0" + from, 0, null); // a new SUBSCRIBE would send them too
+                int sentId = search.unacknowledged.getOrDefault(from, 0);
+                // If this is refused, a new SUBSCRIBE still sends them.
+                var _ = state.put(PREFIX + search.key + "\0" + from, sentId == 0 ? search.resendId : sentId, null);
             }
             remove(search.key);
         }

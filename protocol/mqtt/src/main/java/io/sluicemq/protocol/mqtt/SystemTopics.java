@@ -39,7 +39,14 @@ final class SystemTopics {
         this.matcher = matcher;
     }
 
-    void onSubscribed(String key) {
+    void startUpdates(String key) {
+        if (timer == null && !connection.isClosing() && key.startsWith("$") && Subscription.matches(key, UPTIME)) {
+            timer = connection.loop().schedule(INTERVAL_NANOS, () -> sendUptime(false));
+        }
+    }
+
+    /** Called for a subscription that receives retained messages. */
+    void addRetained(String key) {
         uptimeDue |= key.startsWith("$") && Subscription.matches(key, UPTIME);
         versionDue |= key.startsWith("$") && Subscription.matches(key, VERSION);
     }

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.protocol.common.InMemoryBroker;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -29,5 +30,21 @@ class MosquittoBridgeTest extends MqttFixture {
             local.publish("x/a", RETAIN, value);
             assertThat(bridge.connection.takeBytes()).isEqualTo(packet(0x30 | RETAIN, "x/a", value.getBytes(UTF_8)));
         }
+    }
+
+    @Test
+    void shouldNotExceedTheIncomingLimitOfMosquittoInVersion3() {
+        InMemoryBroker.Connection bridge = broker.connect();
+        bridge.send(packet(0x10, "MQTT", (byte) 4, (byte) 0xC2, 0, "edge", "edge", InMemoryBroker.PASSWORD));
+        bridge.send(packet(0x82, 1, "t", (byte) 2));
+        bridge.takeBytes();
+        MqttWireClient publisher = connect("p");
+        for (int i = 0; i < 22; i++) {
+            publisher.publish("t", MqttWireClient.QOS_2, "");
+        }
+        assertThat(bridge.takeBytes()).endsWith(packet(0x34, "t", 20));
+        bridge.send(packet(0x50, 1));
+        bridge.send(packet(0x70, 1));
+        assertThat(bridge.takeBytes()).endsWith(packet(0x34, "t", 21));
     }
 }

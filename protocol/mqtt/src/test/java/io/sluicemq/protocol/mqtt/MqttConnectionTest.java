@@ -212,4 +212,24 @@ class MqttConnectionTest extends MqttFixture {
         assertThat(client.receive()).hasSize(50).containsOnly("PUBACK 00");
         assertThat(reader.receiveAll()).hasSize(19);
     }
+
+    @Test
+    void shouldSendTheSystemTopicsAsRetainedOnlyIfTheSubscriptionAsksForThem() {
+        MqttWireClient client = connect("c");
+        assertThat(client.call(packet(0x82, 1, (byte) 0, "$SYS/#", (byte) 0x20))).containsExactly("SUBACK 00");
+        client.connection.drop();
+        client = new MqttWireClient(broker);
+        assertThat(client.call(connectPacket("c"))).containsExactly("CONNACK 00");
+        broker.advance(Duration.ofSeconds(11));
+        assertThat(client.receive()).singleElement().asString().startsWith("$SYS/broker/uptime=");
+    }
+
+    @Test
+    void shouldNotCollectItsOwnWillForASubscriptionWithQos0() {
+        MqttWireClient client = MqttWireClient.connectWithWill(broker, "c", "t", 0);
+        client.call(packet(0x82, 1, (byte) 0, "t", (byte) 0));
+        client.connection.drop();
+        broker.advance(Duration.ofSeconds(1));
+        assertThat(new MqttWireClient(broker).call(connectPacket("c"))).containsExactly("CONNACK 00");
+    }
 }

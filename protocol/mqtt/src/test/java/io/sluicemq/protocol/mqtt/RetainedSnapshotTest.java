@@ -139,4 +139,31 @@ class RetainedSnapshotTest extends MqttFixture {
     private static List<Integer> numbers(List<String> messages) {
         return messages.stream().map(each -> Integer.valueOf(each.substring(each.indexOf('=') + 1))).toList();
     }
+
+    @Test
+    void shouldRedeliverARetainedMessageInItsOriginalPlace() {
+        MqttWireClient publisher = connect("p");
+        MqttWireClient client = connect("c");
+        publisher.publish("t", QOS_1 | RETAIN, "old");
+        client.subscribe("u");
+        publisher.publish("u", QOS_1, "before");
+        client.call(MqttWireClient.subscribePacket("t"));
+        publisher.publish("t", QOS_1, "new");
+        for (int reconnect = 0; reconnect < 2; reconnect++) {
+            client.connection.drop();
+            client = new MqttWireClient(broker);
+            assertThat(client.call(MqttWireClient.connectPacket("c")))
+                    .containsExactly("CONNACK 00", "u=before", "retained t=old", "t=new");
+        }
+    }
+
+    @Test
+    void shouldBoundTheLongTopicsInFlight() {
+        MqttWireClient client = connect("c");
+        for (String letter : List.of("a", "b", "c")) {
+            client.publish(letter.repeat(40_000), QOS_1 | RETAIN, "m");
+        }
+        assertThat(client.call(MqttWireClient.subscribePacket("#")).size()).as("a SUBACK and two messages").isEqualTo(3);
+        assertThat(client.receiveAll().size()).isOne();
+    }
 }
