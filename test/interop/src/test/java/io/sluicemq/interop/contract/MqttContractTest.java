@@ -3,6 +3,7 @@ package io.sluicemq.interop.contract;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.clients.RawMqttClient;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -65,5 +66,23 @@ class MqttContractTest {
 
     private static ContractDestination topic(String name) {
         return new ContractDestination(ContractDestination.Kind.TOPIC, name, null);
+    }
+
+    @Contract(ContractFeature.TOPICS)
+    void shouldReceiveFromLongMqttTopics(ContractFixture fixture) throws Exception {
+        String name = fixture.topic().name();
+        ContractSession.Receiver receiver = fixture.session().consume(topic(name + ".*"));
+        try (RawMqttClient publisher = new RawMqttClient(fixture.port(), 5, ContractFixture.TIMEOUT)) {
+            publisher.connect(name, true, "", null, ContractBroker.USER, ContractBroker.PASSWORD);
+            for (String level : List.of("é".repeat(150), "x".repeat(0xFFFF - name.length() - 1))) {
+                publisher.publish(name + "/" + level, 2, 1, "0101", "text".getBytes(UTF_8));
+                publisher.expect(RawMqttClient.PUBACK);
+                ContractMessage received = receiver.receive();
+                receiver.settle();
+                assertThat(received.properties().get("x-mqtt-topic")).withFailMessage("The topic changed")
+                        .hasToString(name + "/" + level);
+            }
+            publisher.disconnect();
+        }
     }
 }

@@ -18,7 +18,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -146,6 +149,53 @@ class MqttRestartTest {
             subscriber.subscribe("r/#", 0, "");
             MqttTest.expect(subscriber, "kept", 1);
             subscriber.ping();
+        }
+    }
+
+    @Test
+    void shouldKeepLongTopicsAndFilters() throws Exception {
+        List<String> topics = List.of("a/" + "é".repeat(149), "b" + "/level".repeat(255), "c".repeat(0xFFFF));
+        String willTopic = "w".repeat(20_000);
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+                Connection amqp = connectAmqp(broker);
+                RawMqttClient subscriber = connect(broker, "s", null, false);
+                RawMqttClient member = connect(broker, "m", null, false);
+                RawMqttClient publisher = connect(broker, "p", new Will(8, "1800000708", willTopic, "will"), false)) {
+            Channel channel = amqp.createChannel();
+            channel.queueDeclare("dead", true, false, false, null);
+            channel.queueDeclare("all", true, false, false,
+                    Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+            channel.queueBind("all", "amq.topic", "#");
+            assertThat(member.subscribe("$share/" + "g".repeat(300) + "/" + willTopic + "/#", 1, "")).isOne();
+            for (String topic : topics) {
+                assertThat(subscriber.subscribe(topic, 1, "")).isOne();
+            }
+            subscriber.disconnect();
+            for (String topic : topics) {
+                assertThat(publisher.send(topic, 5, "m")).isZero();
+            }
+            publisher.drop();
+        }
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start();
+                Connection amqp = connectAmqp(broker);
+                RawMqttClient subscriber = connect(broker, "s", null, true);
+                RawMqttClient member = connect(broker, "m", null, true);
+                RawMqttClient successor = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT)) {
+            successor.connect("p", true, "", null, "guest", "guest");
+            assertThat(MqttTest.expect(member, "will", 2).topic()).isEqualTo(willTopic);
+            for (String topic : topics) {
+                RawMqttClient.Packet queued = MqttTest.expect(subscriber, "m", 2);
+                assertThat(queued.topic()).isEqualTo(topic);
+                assertThat(queued.properties()).isEmpty();
+                successor.subscribe(topic, 0, "");
+                assertThat(MqttTest.expect(successor, "m", 1).topic()).isEqualTo(topic);
+            }
+            Channel channel = amqp.createChannel();
+            var first = channel.basicGet("all", false);
+            assertThat(first.getEnvelope().getRoutingKey()).isEqualTo("a." + "é".repeat(126));
+            channel.basicReject(first.getEnvelope().getDeliveryTag(), false);
+            var dead = Awaitility.await().atMost(MqttTest.TIMEOUT).until(() -> channel.basicGet("dead", true), Objects::nonNull);
+            assertThat(dead.getProps().getHeaders().get("x-mqtt-topic")).hasToString(topics.getFirst());
         }
     }
 }
