@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -25,25 +26,30 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code test/run differential}: compares seeded {@link JmsProgram}s on SluiceMQ and on each client's own broker. */
+/** {@code test/run differential}: compares seeded programs on SluiceMQ and on each client's own broker. */
 @Command(name = "test/run differential", mixinStandardHelpOptions = true, showDefaultValues = true,
-        description = "Runs random JMS programs on SluiceMQ and on Artemis, ActiveMQ or Broker-J, and compares what the"
-                + " consumers receive and what remains in the queues. Odd seeds use a converted configuration. Exits"
-                + " with 1 if a message is lost or a difference is not listed in the migration guide.")
+        description = "Runs random programs on SluiceMQ and on Artemis, ActiveMQ, Broker-J, RabbitMQ or Mosquitto, and"
+                + " compares what the consumers receive and what remains in the queues. For JMS clients, odd seeds use"
+                + " a converted configuration. RabbitMQ and Mosquitto are installed with micromamba. Exits with 1 if a"
+                + " message is lost or a difference is not documented.")
 public final class DifferentialCampaign implements Callable<Integer> {
 
     /** Programs leave their queues behind, so the brokers are replaced after this many. */
     private static final int PROGRAMS_PER_BROKER = 250;
     private static final AtomicLong RUNS = new AtomicLong();
+    private static final List<Enum<?>> ALL_CLIENTS =
+            Stream.<Enum<?>>concat(Stream.of(ComparedClient.values()), Stream.of(WireClient.values())).toList();
 
-    @Option(names = "--clients", paramLabel = "CLIENT", split = ",", description = "The clients to compare.")
-    private List<ComparedClient> clients = List.of(ComparedClient.values());
+    @Option(names = "--clients", paramLabel = "CLIENT", split = ",", type = Enum.class, description = "The clients to compare.")
+    private List<Enum<?>> clients = ALL_CLIENTS;
 
     @Option(names = "--seed", paramLabel = "S", description = "The first seed.")
     private long firstSeed = 1;
@@ -78,22 +84,24 @@ public final class DifferentialCampaign implements Callable<Integer> {
     }
 
     static CommandLine commandLine(DifferentialCampaign campaign) {
-        return new CommandLine(campaign).setCaseInsensitiveEnumValuesAllowed(true);
+        return new CommandLine(campaign).registerConverter(Enum.class, name -> ALL_CLIENTS.stream()
+                .filter(client -> client.name().equalsIgnoreCase(name)).findFirst()
+                .orElseThrow(() -> new CommandLine.TypeConversionException("expected one of " + ALL_CLIENTS)));
     }
 
     @Override
     public Integer call() throws Exception {
         boolean passed = true;
-        for (ComparedClient client : clients) {
+        for (Enum<?> client : clients) {
             Tally tally = new Tally(new ConcurrentSkipListMap<>(), new AtomicInteger());
-            for (long seed = firstSeed; seed < firstSeed + programs; seed += 2 * PROGRAMS_PER_BROKER) {
-                long end = Math.min(seed + 2 * PROGRAMS_PER_BROKER, firstSeed + programs);
-                for (long first = seed; first < Math.min(seed + 2, end); first++) {
-                    compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(),
-                            tally);
-                }
+            if (!(client instanceof WireClient wire)) {
+                compare((ComparedClient) client, tally);
+            } else if (wire.broker.install(wire.broker.defaultPrefix())) {
+                compare(wire, tally);
+            } else {
+                return 2;
             }
-            System.out.println(client + " and " + client.broker + ", " + programs + " programs: " + tally.verdicts);
+            System.out.println(client + ", " + programs + " programs: " + tally.verdicts);
             // A campaign in which many programs have no usable outcome shows nothing.
             int inconclusive = tally.count(Verdict.PEER_FAILED) + tally.count(Verdict.TIMING);
             passed &= tally.failures.get() == 0 && inconclusive <= 2 + programs / 10;
@@ -108,8 +116,35 @@ public final class DifferentialCampaign implements Callable<Integer> {
             verdicts.merge(verdict + (area.isEmpty() ? "" : " (" + area + ")"), 1, Integer::sum);
         }
 
+        void addInternalErrors(SluiceMQ broker) {
+            if (broker.failedTasks() > 0) {
+                failures.incrementAndGet();
+                System.out.println("SluiceMQ had " + broker.failedTasks() + " internal errors; --verbose prints them");
+            }
+        }
+
         int count(Verdict verdict) {
             return verdicts.getOrDefault(verdict.name(), 0);
+        }
+    }
+
+    private void compare(WireClient client, Tally tally) throws Exception {
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).start();
+                ExecutorService executor = Executors.newFixedThreadPool(threads)) {
+            client.compare(broker.amqpPort(), Duration.ofSeconds(timeoutSeconds), comparison -> LongStream
+                    .range(firstSeed, firstSeed + programs)
+                    .mapToObj(seed -> CompletableFuture.runAsync(() -> judge(comparison, client, seed, tally), executor))
+                    .toList().forEach(CompletableFuture::join));
+            tally.addInternalErrors(broker);
+        }
+    }
+
+    private void compare(ComparedClient client, Tally tally) throws Exception {
+        for (long seed = firstSeed; seed < firstSeed + programs; seed += 2 * PROGRAMS_PER_BROKER) {
+            long end = Math.min(seed + 2 * PROGRAMS_PER_BROKER, firstSeed + programs);
+            for (long first = seed; first < Math.min(seed + 2, end); first++) {
+                compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(), tally);
+            }
         }
     }
 
@@ -135,10 +170,7 @@ public final class DifferentialCampaign implements Callable<Integer> {
             for (Future<?> task : tasks) {
                 task.get();
             }
-            if (broker.failedTasks() > 0) {
-                tally.failures.incrementAndGet();
-                System.out.println("SluiceMQ had " + broker.failedTasks() + " internal errors; --verbose prints them");
-            }
+            tally.addInternalErrors(broker);
         } finally {
             peer.stop();
             FileTrees.delete(directory);
@@ -148,15 +180,24 @@ public final class DifferentialCampaign implements Callable<Integer> {
     private void judge(ProgramComparison comparison, ComparedClient client, long seed, Tally tally) {
         JmsProgram program = JmsProgram.generate(client, seed);
         Result result = comparison.judge(untimed ? program.untimed() : program);
-        Verdict verdict = result.verdict();
-        tally.add(verdict, result.area());
+        tally.add(result.verdict(), result.area());
+        report(client, seed, tally, result.verdict(), result, limit -> comparison.minimize(result, limit));
+    }
+
+    private void judge(WireComparison comparison, WireClient client, long seed, Tally tally) {
+        WireComparison.Result result = comparison.judge(client.generate(seed));
+        tally.add(result.verdict(), result.area());
+        report(client, seed, tally, result.verdict(), result, limit -> comparison.minimize(result, limit));
+    }
+
+    private <R> void report(Enum<?> client, long seed, Tally tally, Verdict verdict, R result,
+            Function<Duration, R> minimize) {
         String heading = verdict + ": test/run differential --clients " + client.name().toLowerCase(Locale.ROOT)
                 + " --programs 1 --seed " + seed + (untimed ? " --untimed" : "");
         if (verdict.fails()) {
-            if (tally.failures.incrementAndGet() <= minimized) {
-                result = comparison.minimize(result, Duration.ofSeconds(2L * timeoutSeconds));
-            }
-            System.out.println(heading + "\n" + result);
+            System.out.println(heading + "\n" + (tally.failures.incrementAndGet() <= minimized
+                    ? minimize.apply(Duration.ofSeconds(2L * timeoutSeconds))
+                    : result));
         } else if (verbose && (verdict == Verdict.TIMING || verdict == Verdict.PEER_FAILED)) {
             System.out.println(heading + "\n" + result);
         }

@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -38,13 +39,46 @@ class DifferentialTest {
     @ParameterizedTest
     @EnumSource
     void shouldListExactlyTheDeliberateDifferencesInTheMigrationGuide(ComparedBroker broker) throws Exception {
-        String guide = Files.readString(Checkout.root().resolve("docs/migration").resolve(broker.guide));
+        assertThat(areasIn("migration/" + broker.guide))
+                .isEqualTo(DeliberateDifference.of(broker).stream().map(DeliberateDifference::area).toList());
+    }
+
+    @Test
+    void shouldListExactlyTheDeliberateDifferencesFromRabbitMqAndMosquitto() throws Exception {
+        assertThat(areasIn("migration/migrate-from-rabbitmq.md"))
+                .containsExactlyInAnyOrderElementsOf(WireDifference.FROM_RABBITMQ.stream().map(WireDifference::area).toList());
+        assertThat(areasIn("protocols/mqtt.md"))
+                .containsExactlyInAnyOrderElementsOf(WireDifference.FROM_MOSQUITTO.stream().map(WireDifference::area).toList());
+    }
+
+    @Test
+    void shouldAvoidADeliberateDifferenceOnlyIfNothingIsLost() {
+        List<WireStep> program = WireClient.MQTT5.generate(1);
+        List<WireDifference> any = List.of(new WireDifference("any", _ -> List.of()));
+
+        assertThat(new WireComparison(delivering("2", "1"), delivering("1", "2"), any).judge(program).verdict())
+                .isEqualTo(Verdict.DELIBERATE);
+        assertThat(new WireComparison(delivering("2", "1"), delivering("1", "2"), List.of()).judge(program).verdict())
+                .isEqualTo(Verdict.DIFFERENT);
+        assertThat(new WireComparison(delivering("1"), delivering("1", "2"), any).judge(program).verdict())
+                .isEqualTo(Verdict.LOST);
+    }
+
+    private static Function<List<WireStep>, WireTrace> delivering(String... messages) {
+        return program -> {
+            WireTrace trace = new WireTrace();
+            trace.lines.addAll(program.isEmpty() ? List.of() : List.of(messages));
+            trace.delivered.addAll(trace.lines);
+            return trace;
+        };
+    }
+
+    private static List<String> areasIn(String page) throws Exception {
+        String guide = Files.readString(Checkout.root().resolve("docs").resolve(page));
         assertThat(guide).contains(HEADING);
-        List<String> areas = guide.substring(guide.indexOf(HEADING) + HEADING.length()).lines()
+        return guide.substring(guide.indexOf(HEADING) + HEADING.length()).lines()
                 .takeWhile(line -> !line.startsWith("#")).filter(line -> line.startsWith("|")).skip(2)
                 .map(row -> row.split("\\|")[1].strip()).toList();
-
-        assertThat(areas).isEqualTo(DeliberateDifference.of(broker).stream().map(DeliberateDifference::area).toList());
     }
 
     @Test

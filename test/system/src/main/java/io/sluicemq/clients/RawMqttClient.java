@@ -224,6 +224,13 @@ public final class RawMqttClient implements AutoCloseable {
         close();
     }
 
+    /** Ends the output without a DISCONNECT, and waits until the broker has closed the connection. */
+    public void drop() throws IOException {
+        socket.shutdownOutput();
+        in.readAllBytes();
+        close();
+    }
+
     @Override
     public void close() throws IOException {
         socket.close();

@@ -16,7 +16,7 @@ public final class RabbitMqBridgeCampaign implements Callable<Integer> {
 
     @Option(names = "--prefix", paramLabel = "DIR",
             description = "A conda environment with rabbitmq-server; micromamba creates it if it is missing.")
-    private Path prefix = Path.of(System.getProperty("user.home"), ".cache", "sluicemq-peers", "rabbitmq-4.2");
+    private Path prefix = CondaPackage.RABBITMQ.defaultPrefix();
 
     @Option(names = "--queue-type", paramLabel = "TYPE", description = "classic or quorum.")
     private String queueType = "classic";
@@ -30,7 +30,7 @@ public final class RabbitMqBridgeCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (!Files.exists(prefix) && !install()) {
+        if (!CondaPackage.RABBITMQ.install(prefix)) {
             return 2;
         }
         RabbitMqPeer peer = new RabbitMqPeer(queueType, protocol);
@@ -51,17 +51,5 @@ public final class RabbitMqBridgeCampaign implements Callable<Integer> {
             peer.stop();
         }
         return failures == 0 ? 0 : 1;
-    }
-
-    private boolean install() throws InterruptedException {
-        List<String> command =
-                List.of("micromamba", "create", "-y", "-q", "-p", prefix.toString(), "-c", "conda-forge",
-                        "rabbitmq-server=4.2");
-        try {
-            return new ProcessBuilder(command).inheritIO().start().waitFor() == 0;
-        } catch (IOException e) {
-            System.err.println("Cannot install RabbitMQ; install micromamba or pass --prefix: " + e.getMessage());
-            return false;
-        }
     }
 }
