@@ -9,7 +9,8 @@ class BoundedRegistryTest {
 
     @Test
     void shouldCountALongNameAsSeveralAndReuseItsEvictedValue() {
-        BoundedRegistry<AtomicBoolean> registry = new BoundedRegistry<>(4, _ -> new AtomicBoolean(), AtomicBoolean::get);
+        BoundedRegistry<AtomicBoolean> registry =
+                new BoundedRegistry<>(4, _ -> new AtomicBoolean(), AtomicBoolean::get);
         String name = "x".repeat(1024);
         AtomicBoolean idle = registry.tryRegister(name);
         assertThat(registry.tryRegister("short")).isNull();

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.WildcardPattern;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.session.ResumableSession.Subscription;
-import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;

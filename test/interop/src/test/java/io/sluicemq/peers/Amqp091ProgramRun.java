@@ -69,6 +69,9 @@ final class Amqp091ProgramRun {
         try {
             for (int i = 0; i < program.size(); i++) {
                 stepIndex = i;
+                if (program.get(i).has("acknowledge-first")) {
+                    acknowledgeAll();
+                }
                 client(program.get(i).client()).run(program.get(i));
                 endLine();
             }
@@ -80,6 +83,16 @@ final class Amqp091ProgramRun {
             clients.values().forEach(client -> client.connection.abort((int) timeout.toMillis()));
         }
         return trace;
+    }
+
+    private void acknowledgeAll() throws Exception {
+        for (Client client : clients.values()) {
+            if (!client.unacknowledged.isEmpty()) {
+                client.run(new WireStep(Action.ACK, 0, "").with("multiple", true)
+                        .with("index", client.unacknowledged.size() - 1));
+            }
+            client.run(new WireStep(Action.COMMIT, 0, ""));
+        }
     }
 
     private Client client(int number) throws Exception {
@@ -382,7 +395,8 @@ final class Amqp091ProgramRun {
             List<Event> settled = multiple
                     ? unacknowledged.stream().filter(each -> step.has("tag") || each.step <= chosen.step).toList()
                     : List.of(chosen);
-            long tag = step.has("tag") ? step.number("tag") : settled.stream().mapToLong(Event::tag).max().orElseThrow();
+            long tag =
+                    step.has("tag") ? step.number("tag") : settled.stream().mapToLong(Event::tag).max().orElseThrow();
             unacknowledged.removeAll(settled);
             settledInTransaction.addAll(settled);
             switch ((Action) step.action()) {

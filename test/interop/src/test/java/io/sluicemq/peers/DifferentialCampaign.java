@@ -48,7 +48,8 @@ public final class DifferentialCampaign implements Callable<Integer> {
     private static final List<Enum<?>> ALL_CLIENTS =
             Stream.<Enum<?>>concat(Stream.of(ComparedClient.values()), Stream.of(WireClient.values())).toList();
 
-    @Option(names = "--clients", paramLabel = "CLIENT", split = ",", type = Enum.class, description = "The clients to compare.")
+    @Option(names = "--clients", paramLabel = "CLIENT", split = ",", type = Enum.class,
+            description = "The clients to compare.")
     private List<Enum<?>> clients = ALL_CLIENTS;
 
     @Option(names = "--seed", paramLabel = "S", description = "The first seed.")
@@ -133,7 +134,8 @@ public final class DifferentialCampaign implements Callable<Integer> {
                 ExecutorService executor = Executors.newFixedThreadPool(threads)) {
             client.compare(broker.amqpPort(), Duration.ofSeconds(timeoutSeconds), comparison -> LongStream
                     .range(firstSeed, firstSeed + programs)
-                    .mapToObj(seed -> CompletableFuture.runAsync(() -> judge(comparison, client, seed, tally), executor))
+                    .mapToObj(
+                            seed -> CompletableFuture.runAsync(() -> judge(comparison, client, seed, tally), executor))
                     .toList().forEach(CompletableFuture::join));
             tally.addInternalErrors(broker);
         }
@@ -143,7 +145,8 @@ public final class DifferentialCampaign implements Callable<Integer> {
         for (long seed = firstSeed; seed < firstSeed + programs; seed += 2 * PROGRAMS_PER_BROKER) {
             long end = Math.min(seed + 2 * PROGRAMS_PER_BROKER, firstSeed + programs);
             for (long first = seed; first < Math.min(seed + 2, end); first++) {
-                compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(), tally);
+                compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(),
+                        tally);
             }
         }
     }

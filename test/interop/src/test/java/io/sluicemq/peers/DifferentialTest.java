@@ -46,9 +46,11 @@ class DifferentialTest {
     @Test
     void shouldListExactlyTheDeliberateDifferencesFromRabbitMqAndMosquitto() throws Exception {
         assertThat(areasIn("migration/migrate-from-rabbitmq.md"))
-                .containsExactlyInAnyOrderElementsOf(WireDifference.FROM_RABBITMQ.stream().map(WireDifference::area).toList());
+                .containsExactlyInAnyOrderElementsOf(
+                        WireDifference.FROM_RABBITMQ.stream().map(WireDifference::area).toList());
         assertThat(areasIn("protocols/mqtt.md"))
-                .containsExactlyInAnyOrderElementsOf(WireDifference.FROM_MOSQUITTO.stream().map(WireDifference::area).toList());
+                .containsExactlyInAnyOrderElementsOf(
+                        WireDifference.FROM_MOSQUITTO.stream().map(WireDifference::area).toList());
     }
 
     @Test

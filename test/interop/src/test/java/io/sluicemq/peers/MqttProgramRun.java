@@ -188,7 +188,8 @@ final class MqttProgramRun {
             member.ping();
             member.wire.disconnect();
         } else {
-            Client member = new Client("member" + step.client(), port, step.with("clean", true).with("transient", true));
+            Client member =
+                    new Client("member" + step.client(), port, step.with("clean", true).with("transient", true));
             member.subscribe("$share/" + name + "/" + prefix + "a/#", 1, "");
             members.put(step.client(), member);
         }

@@ -8,6 +8,7 @@ import java.util.TreeSet;
 import java.util.function.BiFunction;
 import java.util.function.BiPredicate;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -26,7 +27,8 @@ record WireDifference(String area, UnaryOperator<List<WireStep>> avoid) {
                     (step, _) -> isLimited(step) ? step.without("x-message-ttl") : step),
             changed("A queue rejects a message in a transaction", (step, all) -> isTransacted(all)
                     && isLimited(step) && !dropsHead(step) ? withoutLimit(step) : step),
-            changed("Requeueing into a full queue (`drop-head`)", (step, _) -> dropsHead(step) ? withoutLimit(step) : step),
+            changed("Requeueing into a full queue (`drop-head`)",
+                    (step, _) -> dropsHead(step) ? withoutLimit(step) : step),
             new WireDifference("A queue is deleted during a transaction", WireDifference::committingBeforeDeletions),
             changed("Requeueing under a channel-wide prefetch limit",
                     (step, all) -> hasMode(step, all, "channel-prefetch") ? withoutRequeue(step) : step),
@@ -35,14 +37,21 @@ record WireDifference(String area, UnaryOperator<List<WireStep>> avoid) {
                     : withoutRequeue(step)),
             changed("Prefetch capacity that a commit frees", (step, all) -> hasMode(step, all, "transacted")
                     ? step.without("prefetch").without("channel-prefetch")
-                    : step));
+                    : step),
+            acknowledging("Acknowledgement for a queue that was declared again",
+                    (step, earlier) -> step.action() == Amqp091Programs.Action.REPLACE
+                            && earlier.stream().anyMatch(each -> each.action() == Amqp091Programs.Action.PUBLISH)),
+            acknowledging("Requeueing when a channel closes", (step, earlier) -> mayCloseChannel(step)
+                    && earlier.stream().noneMatch(each -> each.action() == Amqp091Programs.Action.REPLACE
+                            && each.has("x-single-active-consumer"))));
 
     static final List<WireDifference> FROM_MOSQUITTO = List.of(
             unsubscribing("Overlapping filters", (earlier, step) -> !earlier.target().equals(step.target())
                     && overlap(earlier.target(), step.target())),
             new WireDifference("Will at a takeover", WireDifference::droppingBeforeTakeovers),
             unsubscribing("Repeated subscription", (earlier, step) -> earlier.target().equals(step.target())
-                    && Stream.of("no-local", "retain-as-published").anyMatch(flag -> earlier.has(flag) != step.has(flag))),
+                    && Stream.of("no-local", "retain-as-published")
+                            .anyMatch(flag -> earlier.has(flag) != step.has(flag))),
             changed("A session's own will", (step, all) -> all.stream().anyMatch(
                     each -> each.client() == step.client() && each.action() == MqttPrograms.Action.SUBSCRIBE
                             && overlap(each.target(), "will/" + step.text("will"))) ? step.without("will") : step),
@@ -85,6 +94,20 @@ record WireDifference(String area, UnaryOperator<List<WireStep>> avoid) {
             }
         }
         return steps;
+    }
+
+    private static boolean mayCloseChannel(WireStep step) {
+        return step.action() == Amqp091Programs.Action.OPEN || step.action() == Amqp091Programs.Action.DECLARE
+                || step.has("tag") || step.has("exclusive");
+    }
+
+    /** @param applies takes a step and the earlier ones, and selects those before which everything is acknowledged */
+    private static WireDifference acknowledging(String area, BiPredicate<WireStep, List<WireStep>> applies) {
+        return new WireDifference(area, program -> IntStream.range(0, program.size())
+                .mapToObj(i -> applies.test(program.get(i), program.subList(0, i))
+                        ? program.get(i).with("acknowledge-first", true)
+                        : program.get(i))
+                .toList());
     }
 
     private static boolean isLimited(WireStep step) {

@@ -6,7 +6,6 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -85,10 +84,13 @@ final class ExportedMessageCodec {
         death.requireOnly(DEATH_FIELDS, _ -> false);
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.fromLabel(death.text("reason"));
         List<String> keys = json.path("routing_keys").isEmpty() ? List.of() : death.texts("routing_keys");
-        if (reason == null || !Stream.of(death.text("queue"), death.text("exchange", "")).allMatch(PublishDestination::fits)
+        if (reason == null
+                || !Stream.of(death.text("queue"), death.text("exchange", "")).allMatch(PublishDestination::fits)
                 || Stream.concat(keys.stream(), Stream.of(death.text("arrival_address", "")))
-                        .anyMatch(key -> key.getBytes(StandardCharsets.UTF_8).length > PublishDestination.MAX_TOPIC_BYTES)) {
-            throw ApiException.badRequest("an entry of deaths has an unknown reason, or a name or key that is too long");
+                        .anyMatch(key -> key.getBytes(StandardCharsets.UTF_8).length
+                                > PublishDestination.MAX_TOPIC_BYTES)) {
+            throw ApiException
+                    .badRequest("an entry of deaths has an unknown reason, or a name or key that is too long");
         }
         return new DeadLetterEvent(
                 death.text("queue"), reason, death.bodyNumber("count", 0, Long.MAX_VALUE, 1),

@@ -5,7 +5,6 @@ import static io.sluicemq.protocol.mqtt.ReasonCode.MALFORMED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import org.jspecify.annotations.Nullable;
 

@@ -266,7 +266,8 @@ final class DeliveryTracker {
     }
 
     /** Returns a PUBLISH without its payload, or null if the packet would be too large for the client. */
-    private byte @Nullable [] encode(byte[] topic, Message message, ForeignMessageCache.Converted<byte[]> content, InFlight entry,
+    private byte @Nullable [] encode(byte[] topic, Message message, ForeignMessageCache.Converted<byte[]> content,
+            InFlight entry,
             Match match, boolean duplicate, long expiresAtMillis) {
         boolean expires = message.ttlMillis() != Message.NO_TTL && expiresAtMillis != Delivery.NEVER;
         int forwardedAt = MqttMessageFormat.forwardedAt(content.header());

@@ -89,7 +89,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
         ByteBuf all = Unpooled.buffer().writeByte(PacketProperties.USER);
         DataTypeCodec.writeBinary(all, TOPIC_PROPERTY);
         DataTypeCodec.writeBinary(all, TopicNames.toName(key).getBytes(UTF_8));
-        byte[] header = header(packet.qos(), packet.retain(), sender, id, ByteBufUtil.getBytes(all.writeBytes(forwarded)));
+        byte[] header =
+                header(packet.qos(), packet.retain(), sender, id, ByteBufUtil.getBytes(all.writeBytes(forwarded)));
         header[1] |= LONG_TOPIC;
         return header;
     }

@@ -107,7 +107,8 @@ final class MqttSubscriptions {
     }
 
     private static long bytesOf(String key) {
-        return SUBSCRIPTION_BYTES + (TopicNames.hasWildcard(key) || !PublishDestination.fits(key) ? 2L * key.length() : 0);
+        return SUBSCRIPTION_BYTES
+                + (TopicNames.hasWildcard(key) || !PublishDestination.fits(key) ? 2L * key.length() : 0);
     }
 
     /** Runs asynchronous steps one after another, without recursion. Later packets wait meanwhile. */

@@ -32,7 +32,8 @@ sealed interface Packet {
 
         /** Estimates the heap of its message, without the fixed overhead. A long topic is in the header too. */
         int contentBytes() {
-            int topicBytes = key == null || PublishDestination.fits(key) ? 0 : 2 * key.length() + ByteBufUtil.utf8Bytes(key);
+            int topicBytes =
+                    key == null || PublishDestination.fits(key) ? 0 : 2 * key.length() + ByteBufUtil.utf8Bytes(key);
             return topicBytes + properties.forwarded.length + body.length;
         }
 

@@ -12,7 +12,6 @@ import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -162,7 +161,7 @@ final class RetainedSender {
 
     /** Sends as much as the client accepts. Returns whether the session's queue has the next turn. */
     boolean send() {
-        while (!waiting && !isIdle() ) {
+        while (!waiting && !isIdle()) {
             Search search = searches.firstEntry().getValue();
             search.awaitsBacklog &= !isResendDue(search);
             if (search.awaitsBacklog) {

@@ -1,7 +1,6 @@
 package io.sluicemq.protocol.mqtt;
 
 import io.sluicemq.api.session.ResumableSession.Subscription;
-import io.sluicemq.api.topology.PublishDestination;
 import org.jspecify.annotations.Nullable;
 
 /** Translates topic names and filters (MQTT 5.0 §4.7) to the keys of {@code amq.topic}, and back. */

@@ -163,7 +163,8 @@ class RetainedSnapshotTest extends MqttFixture {
         for (String letter : List.of("a", "b", "c")) {
             client.publish(letter.repeat(40_000), QOS_1 | RETAIN, "m");
         }
-        assertThat(client.call(MqttWireClient.subscribePacket("#")).size()).as("a SUBACK and two messages").isEqualTo(3);
+        assertThat(client.call(MqttWireClient.subscribePacket("#")).size()).as("a SUBACK and two messages")
+                .isEqualTo(3);
         assertThat(client.receiveAll().size()).isOne();
     }
 }

@@ -79,6 +79,10 @@ class MqttContractTest {
                 publisher.expect(RawMqttClient.PUBACK);
                 ContractMessage received = receiver.receive();
                 receiver.settle();
+                assertThat(received.text()).isEqualTo("text");
+                if (fixture.client == ContractClient.QPID_JMS) {
+                    continue; // it lists only the properties whose names are Java identifiers
+                }
                 assertThat(received.properties().get("x-mqtt-topic")).withFailMessage("The topic changed")
                         .hasToString(name + "/" + level);
             }

@@ -194,7 +194,8 @@ class MqttRestartTest {
             var first = channel.basicGet("all", false);
             assertThat(first.getEnvelope().getRoutingKey()).isEqualTo("a." + "é".repeat(126));
             channel.basicReject(first.getEnvelope().getDeliveryTag(), false);
-            var dead = Awaitility.await().atMost(MqttTest.TIMEOUT).until(() -> channel.basicGet("dead", true), Objects::nonNull);
+            var dead = Awaitility.await().atMost(MqttTest.TIMEOUT).until(() -> channel.basicGet("dead", true),
+                    Objects::nonNull);
             assertThat(dead.getProps().getHeaders().get("x-mqtt-topic")).hasToString(topics.getFirst());
         }
     }

@@ -398,7 +398,8 @@ class ConsumersTest {
         assertThat(limited.bodies(1)).containsExactly("3");
     }
 
-    private static DeliveryRecorder consumeWithPrefetch(InteropFixture lab, String queue, int prefetch) throws Exception {
+    private static DeliveryRecorder consumeWithPrefetch(InteropFixture lab, String queue, int prefetch)
+            throws Exception {
         DeliveryRecorder recorder = new DeliveryRecorder(lab.channel());
         recorder.getChannel().basicQos(prefetch);
         recorder.getChannel().basicConsume(queue, false, recorder);
