@@ -110,22 +110,23 @@ class ShardManagementTest {
     void shouldExplainTheBacklogsAndRoutesOfEveryShard() throws Exception {
         fill("backlog", 30, 0, 0);
         Channel channel = shards.channel("c");
-        channel.queueBind("backlog", "amq.direct", "backlog");
-        String local = channel.queueDeclare().getQueue();
-        channel.queueBind(local, "amq.direct", "backlog");
-        channel.basicPublish("amq.direct", "backlug", null, new byte[1]);
+        assertThat(
+                b.send("POST", "/api/bindings/%2F/e/amq.topic/q/backlog", "{\"routing_key\":\"backlog\"}").statusCode())
+                .isEqualTo(201);
+        channel.basicPublish("amq.topic", "backlug", null, new byte[1]);
 
-        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "amq.direct").out()).containsSubsequence(
-                "Shard a:", "30 ready", "cause: no consumer", "Shard c:", "'backlug'", "nearest binding: 'backlog'"));
-        assertThat(b.run(new RouteCommand(), "amq.direct", "--key", "backlog").out())
-                .containsOnlyOnce("queue backlog via exchange amq.direct").contains(local);
+        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "amq.topic").out()).containsSubsequence(
+                "Shard a:", "30 ready", "cause: no consumer", "Shard c:", "topic backlug",
+                "nearest binding: 'backlog'"));
+        assertThat(b.run(new RouteCommand(), "amq.topic", "--key", "backlog").out())
+                .containsOnlyOnce("queue backlog via topic backlog");
 
         channel.basicQos(1);
         channel.basicConsume("backlog", false, (_, _) -> {}, _ -> {});
         eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "backlog").out())
                 .containsSubsequence("Shard a:", "cause: remote consumers", "Shard c:", "1 unacknowledged"));
-        channel.queueDelete("backlog");
         channel.getConnection().close();
+        assertThat(b.send("DELETE", "/api/queues/%2F/backlog", "").statusCode()).isEqualTo(204);
     }
 
     @Test
