@@ -2,6 +2,7 @@ package io.sluicemq.simulation.feature;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.settings.AddressRule;
@@ -57,11 +58,19 @@ final class DeferralWorkload extends FeatureWorkload {
             committing = true;
             commit(producer, message.toMessage(), committed, error -> {
                 committing = false;
-                producer.onCommitFailed(error);
+                if (!isExpectedRejection(error)) {
+                    producer.onCommitFailed(error);
+                }
             });
         } else {
             publishSome(producer);
         }
+    }
+
+    /** On a full disk, the broker may be unable to declare the deferral queue. */
+    @Override
+    boolean isExpectedRejection(BrokerError error) {
+        return error instanceof BrokerError.AddressFull && simulation.wasDiskLimited();
     }
 
     @Override

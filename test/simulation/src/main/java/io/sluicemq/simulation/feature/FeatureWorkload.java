@@ -122,8 +122,17 @@ abstract class FeatureWorkload {
     void publishSome(FeatureClient client) {
         for (int i = random.nextInt(3); i >= 0 && mayPublish(); i--) {
             TrackedMessage message = newMessage(simulation.pick(queues));
-            publish(client, message.toMessage(), () -> message.confirmed = true, client::onUnexpected);
+            publish(client, message.toMessage(), () -> message.confirmed = true, error -> {
+                if (!isExpectedRejection(error)) {
+                    client.onUnexpected(error);
+                }
+            });
         }
+    }
+
+    /** Whether the feature may reject a publish with this error although the journal works. */
+    boolean isExpectedRejection(BrokerError error) {
+        return false;
     }
 
     void publish(FeatureClient client, Message message, Runnable confirmed, Consumer<BrokerError> rejected) {
