@@ -334,6 +334,10 @@ limits:
   # Maximum time that the broker collects topic messages for another broker's federation or duplex bridge
   # while that is disconnected.
   #absent-peer-timeout: 7d
+  # Maximum bytes in flight per AMQP 1.0 producer: its credit is this size divided by the recent message size,
+  # and at least one. During an alarm, the broker also reads this much more from an AMQP 1.0 or Core
+  # connection that consumes, to reach its acknowledgements.
+  #producer-window-size: 256KiB
   # Journal space for blocked publishes, at most an eighth of `storage.max-size`. A connection may use about a
   # sixteenth of it before `uncooperative-producers` applies. With 0, they stay in memory.
   #blocked-publish-disk: 1GiB
@@ -348,13 +352,7 @@ limits:
 
 # AMQP 1.0 settings.
 amqp10:
-  # Create a missing queue when an AMQP 1.0, Core, OpenWire or STOMP client uses it. Otherwise the client
-  # receives an error (`amqp:not-found` in AMQP 1.0).
-  #auto-create-queues: true
-  # Maximum bytes in flight per producer link. Link credit is this size divided by the recent message size,
-  # and at least one.
-  #producer-window-size: 256KiB
-  # Maximum credit per producer link, regardless of message size.
+  # Maximum credit per producer link, regardless of message size. See also `limits.producer-window-size`.
   #producer-window-messages: 1000
 
 # STOMP settings.
@@ -378,6 +376,10 @@ mqtt:
 # The origins of web pages that may open a WebSocket, such as `https://shop.example.com`, or `*` for all.
 # Pages on a loopback address and clients that send no origin are always accepted.
 #websocket-origins: []
+
+# Create a missing queue when an AMQP 1.0, Core, OpenWire or STOMP client or another broker's bridge uses it.
+# Otherwise the client receives an error. Clients can still declare queues explicitly.
+#auto-create-queues: true
 
 # Resources that the broker creates if they are missing, and policies, by virtual host. Reloadable.
 declarations:

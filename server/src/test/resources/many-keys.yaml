@@ -60,9 +60,9 @@ limits:
   heartbeat: 60s
   max-message-size: 128MiB
   message-memory: 40%
-amqp10:
-  auto-create-queues: true
   producer-window-size: 257KiB
+auto-create-queues: true
+amqp10:
   producer-window-messages: 1001
 address-settings:
   - match: "orders.#"

@@ -56,9 +56,9 @@ final class ProtocolFactory {
                 limits.heartbeat(),
                 limits.handshakeTimeout(),
                 limits.maxMessageSize(),
-                config.amqp10().windowBytes(),
-                config.amqp10().windowMessages(),
-                config.amqp10().autoCreateQueues(),
+                limits.producerWindowSize(),
+                config.amqp10WindowMessages(),
+                config.autoCreateQueues(),
                 ProtocolFactory::parseClientSelector);
     }
 

@@ -115,6 +115,11 @@ public final class SluiceMQBuilder {
         return set("anonymousLogin", ROOT, ServerConfigKeys.ANONYMOUS_LOGIN, allowed);
     }
 
+    /** Sets whether a missing queue is created when a client uses it. */
+    public SluiceMQBuilder autoCreateQueues(boolean enabled) {
+        return set("autoCreateQueues", ROOT, ServerConfigKeys.AUTO_CREATE_QUEUES, enabled);
+    }
+
     /** Sets the number of event loop threads. */
     public SluiceMQBuilder ioThreads(int count) {
         return set("io-threads", ROOT, ServerConfigKeys.IO_THREADS, count);
@@ -130,7 +135,7 @@ public final class SluiceMQBuilder {
         return setIn(LimitConfigKeys.LIMITS, limit, value);
     }
 
-    /** Sets an {@code amqp10} option, such as {@link Amqp10ConfigKeys#AUTO_CREATE_QUEUES}. */
+    /** Sets an {@code amqp10} option, such as {@link Amqp10ConfigKeys#PRODUCER_WINDOW_MESSAGES}. */
     public <T> SluiceMQBuilder amqp10(Option<T> option, T value) {
         return setIn(Amqp10ConfigKeys.AMQP10, option, value);
     }

@@ -9,6 +9,7 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.server.config.format.UnknownKeys;
 import io.sluicemq.server.config.format.YamlConfigReader;
 import java.util.ArrayList;
 import java.util.List;
@@ -149,7 +150,7 @@ public final class ConfigKeyPath {
             PathSegment step = steps.get(at);
             Optional<ConfigEntry> found = section.find(step.word);
             if (step.bracketed || found.isEmpty()) {
-                problems.add(ConfigProblem.unknownKey(location, prefix, step.word, section.keys()));
+                problems.add(UnknownKeys.problem(location, prefix, step.word, section));
                 return null;
             }
             ConfigEntry entry = found.get();

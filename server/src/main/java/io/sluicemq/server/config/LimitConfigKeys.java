@@ -77,6 +77,15 @@ public final class LimitConfigKeys {
             .between(1L, (long) BodyStore.MAX_BYTES)
             .defaultsTo(1100L << 20); // a payload of 1 GiB must fit together with its AMQP 1.0 sections
 
+    public static final Option<Long> PRODUCER_WINDOW_SIZE = Option.of(
+            "producer-window-size",
+            OptionType.SIZE,
+            "Maximum bytes in flight per AMQP 1.0 producer: its credit is this size divided by the recent message"
+                    + " size, and at least one. During an alarm, the broker also reads this much more from an AMQP 1.0"
+                    + " or Core connection that consumes, to reach its acknowledgements.")
+            .between(1L << 10, 64L << 20)
+            .defaultsTo(256L << 10);
+
     public static final Option<Long> MAX_TRANSACTION_SIZE = Option.of(
             "max-transaction-size",
             OptionType.SIZE,
@@ -152,6 +161,7 @@ public final class LimitConfigKeys {
             MAX_TRANSACTION_SIZE,
             TRANSACTION_TIMEOUT,
             ABSENT_PEER_TIMEOUT,
+            PRODUCER_WINDOW_SIZE,
             BLOCKED_PUBLISH_DISK,
             MESSAGE_MEMORY,
             TOPOLOGY_MEMORY,

@@ -35,7 +35,8 @@ public record LimitsConfig(
         long messageMemory,
         long topologyMemory,
         long connectionMemory,
-        Duration absentPeerTimeout) {
+        Duration absentPeerTimeout,
+        int producerWindowSize) {
 
     /** Completes the memory limits, and reports those that fit into the heap one by one, but not together. */
     private static HeapPlan planHeap(ConfigValues limits, List<ConfigProblem> problems) {
@@ -94,6 +95,7 @@ public record LimitsConfig(
                 plan.messageBytes(),
                 plan.topologyBytes(),
                 plan.connectionBytes(),
-                limits.get(LimitConfigKeys.ABSENT_PEER_TIMEOUT));
+                limits.get(LimitConfigKeys.ABSENT_PEER_TIMEOUT),
+                Math.toIntExact(limits.get(LimitConfigKeys.PRODUCER_WINDOW_SIZE)));
     }
 }

@@ -63,7 +63,8 @@ public record ServerConfig(
         boolean usersFileRequired,
         LimitsConfig limits,
         StorageConfig storage,
-        Amqp10Config amqp10,
+        boolean autoCreateQueues,
+        int amqp10WindowMessages,
         StompOptions stomp,
         MqttOptions mqtt,
         List<String> webSocketOrigins,
@@ -103,8 +104,8 @@ public record ServerConfig(
             AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas,
             List<DeclaredTopology> declared) {
         return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configured,
-                usersFile, usersFileRequired, sharedLimits, storage, amqp10, stomp, mqtt, webSocketOrigins, http,
-                addresses, sizes, quotas, declared);
+                usersFile, usersFileRequired, sharedLimits, storage, autoCreateQueues, amqp10WindowMessages, stomp,
+                mqtt, webSocketOrigins, http, addresses, sizes, quotas, declared);
     }
 
     public List<UserConfig> users() {
@@ -137,7 +138,8 @@ public record ServerConfig(
                 settings.has(UserConfigKeys.USERS_FILE),
                 limits,
                 storage(settings, problems),
-                Amqp10Config.of(settings.section(Amqp10ConfigKeys.AMQP10)),
+                settings.get(ServerConfigKeys.AUTO_CREATE_QUEUES),
+                settings.section(Amqp10ConfigKeys.AMQP10).get(Amqp10ConfigKeys.PRODUCER_WINDOW_MESSAGES),
                 StompConfigKeys.read(settings.section(StompConfigKeys.STOMP)),
                 MqttConfigKeys.read(settings.section(MqttConfigKeys.MQTT)),
                 settings.get(ServerConfigKeys.WEBSOCKET_ORIGINS),

@@ -62,6 +62,13 @@ public final class ServerConfigKeys {
             "Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.")
             .defaultsTo(List.of(DEFAULT_VIRTUAL_HOST));
 
+    public static final Option<Boolean> AUTO_CREATE_QUEUES = Option.of(
+            "auto-create-queues",
+            OptionType.BOOLEAN,
+            "Create a missing queue when an AMQP 1.0, Core, OpenWire or STOMP client or another broker's bridge uses"
+                    + " it. Otherwise the client receives an error. Clients can still declare queues explicitly.")
+            .defaultsTo(true);
+
     public static final Option<List<String>> WEBSOCKET_ORIGINS = Option.of(
             "websocket-origins",
             OptionType.listOf(OptionType.STRING),
@@ -90,6 +97,7 @@ public final class ServerConfigKeys {
             StompConfigKeys.STOMP,
             MqttConfigKeys.MQTT,
             WEBSOCKET_ORIGINS,
+            AUTO_CREATE_QUEUES,
             DeclarationConfigKeys.DECLARATIONS,
             AddressConfigKeys.ADDRESS_SETTINGS,
             AddressConfigKeys.TOPICS,

@@ -146,7 +146,7 @@ class ServerConfigTest {
                 .isEqualTo(new LimitsConfig(
                         10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, 2 << 20,
                         Duration.ZERO, 3 << 20, memory, topologyMemory, connectionMemory,
-                        Duration.ofDays(7)));
+                        Duration.ofDays(7), 256 << 10));
     }
 
     @Test
@@ -236,11 +236,20 @@ class ServerConfigTest {
     }
 
     @Test
-    void shouldReadAmqp10Settings() throws ConfigException {
-        assertThat(read("").amqp10()).isEqualTo(new Amqp10Config(true, 256 << 10, 1_000));
-        assertThat(read("amqp10: {auto-create-queues: false, producer-window-size: 1MiB, producer-window-messages: 50}")
-                .amqp10())
-                .isEqualTo(new Amqp10Config(false, 1 << 20, 50));
+    void shouldReadAutoCreationAndProducerWindows() throws ConfigException {
+        ServerConfig defaults = read("amqp10:");
+        assertThat(defaults.autoCreateQueues()).isTrue();
+        assertThat(defaults.limits().producerWindowSize()).isEqualTo(256 << 10);
+        assertThat(defaults.amqp10WindowMessages()).isEqualTo(1_000);
+
+        ServerConfig config = read("""
+                auto-create-queues: false
+                limits: {producer-window-size: 1MiB}
+                amqp10: {producer-window-messages: 50}
+                """);
+        assertThat(config.autoCreateQueues()).isFalse();
+        assertThat(config.limits().producerWindowSize()).isEqualTo(1 << 20);
+        assertThat(config.amqp10WindowMessages()).isEqualTo(50);
     }
 
     @Test
@@ -392,7 +401,7 @@ class ServerConfigTest {
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, groups, users-file,"
                                 + " oauth2, ldap, anonymous-login, io-threads, max-read-delay, limits, amqp10, stomp, mqtt,"
-                                + " websocket-origins, declarations, address-settings, topics,"
+                                + " websocket-origins, auto-create-queues, declarations, address-settings, topics,"
                                 + " diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster, shards"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
@@ -537,8 +546,14 @@ class ServerConfigTest {
                 wrong("address-settings: [{match: a, dead-letter-address: amq.x}]",
                         "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue name, or a prefix or"
                                 + " suffix with one {name}, that does not begin with amq., or none"),
-                wrong("amqp10: {producer-window-size: 1}",
-                        "1:32: amqp10.producer-window-size is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
+                wrong("amqp10: {auto-create-queues: false}",
+                        "1:10: amqp10.auto-create-queues was renamed: use the top-level key 'auto-create-queues'"),
+                wrong("amqp10: {producer-window-size: 1MiB}",
+                        "1:10: amqp10.producer-window-size was renamed: use 'limits.producer-window-size'"),
+                wrong("users: [{max-suspended-links: 1, name: a, password: b}]",
+                        "1:10: users[0].max-suspended-links was removed: delete the key"),
+                wrong("limits: {producer-window-size: 1}",
+                        "1:32: limits.producer-window-size is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
                                 + " 1KiB to 64MiB"),
                 wrong("virtual-host-limits: [{max-size-messages: 1}]",
                         "1:23: virtual-host-limits[0] has no 'name': expected " + NAME),

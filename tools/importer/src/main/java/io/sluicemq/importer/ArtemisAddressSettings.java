@@ -114,7 +114,7 @@ final class ArtemisAddressSettings {
         for (String key : List.of("auto-create-queues", "auto-create-jms-queues")) {
             node.each(key, enabled -> {
                 if (withoutPrefix(pattern).equals("#")) {
-                    config.root.option("amqp10.auto-create-queues", enabled.flag(), enabled);
+                    config.root.option("auto-create-queues", enabled.flag(), enabled);
                 } else if (enabled.flag() != effective("#", key).map(SourceNode::flag).orElse(true)) {
                     throw enabled.unsupported("only the value for '#' applies; use the permission 'configure'");
                 }

@@ -154,7 +154,7 @@ class ArtemisTranslatorTest extends ImportFixture {
         assertOutput("""
                 listeners: {all: {host: 0.0.0.0, port: 61616}, mqtt: {host: 0.0.0.0, port: 1883}}
                 stomp: {bare-names: topic}
-                amqp10: {auto-create-queues: false}
+                auto-create-queues: false
                 address-settings:
                   - {match: '#', max-size-bytes: none, dead-letter-address: DLQ, expiry-address: Expired, max-delivery-attempts: 10,
                      default-routing-type: multicast}

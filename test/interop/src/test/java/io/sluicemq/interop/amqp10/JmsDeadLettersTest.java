@@ -11,7 +11,6 @@ import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
-import io.sluicemq.server.config.Amqp10ConfigKeys;
 import jakarta.jms.Connection;
 import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.Message;
@@ -116,7 +115,7 @@ class JmsDeadLettersTest {
     @Test
     void shouldNotAutoCreateWhenDisabled() throws Exception {
         try (EmbeddedBroker strict =
-                EmbeddedBroker.startSmall(builder -> builder.amqp10(Amqp10ConfigKeys.AUTO_CREATE_QUEUES, false));
+                EmbeddedBroker.startSmall(builder -> builder.autoCreateQueues(false));
                 Connection other = QpidJmsClient.connect(InteropFixture.at(strict))) {
             Session session = other.createSession();
             assertThatThrownBy(() -> session.createProducer(new JmsQueue("orders")))

@@ -25,7 +25,7 @@ class DeclarationsTest {
     private static final String CONFIGURATION = """
             io-threads: 2
             storage: {segment-size: 1MiB}
-            amqp10: {auto-create-queues: false}
+            auto-create-queues: false
             users:
               - {name: app, password: secret}
               - {name: old, password-hash: kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR}

@@ -61,7 +61,7 @@ class LinkFailureTest extends LinkedBrokers {
     @Test
     void shouldRefuseOnlyTheLinksWithoutQueueOrPermission() throws Exception {
         String yaml = """
-                amqp10: {auto-create-queues: false}
+                auto-create-queues: false
                 users:
                   - name: guest
                     password: guest
