@@ -14,19 +14,24 @@ public final class UnknownKeys {
             "amqp10.producer-window-size", "'limits.producer-window-size'",
             "shards.owner", "'shards.catalog'");
 
-    private static final Set<String> REMOVED =
-            Set.of("users.max-suspended-links", "groups.max-suspended-links", "address-settings.home-shard");
+    /** A former key of the entries of a top-level list. */
+    public record RemovedKey(String list, String key) {}
+
+    /** Stored settings lose these keys when they are read, because an operator cannot edit a replicated copy. */
+    public static final Set<RemovedKey> REMOVED = Set.of(
+            new RemovedKey("users", "max-suspended-links"),
+            new RemovedKey("groups", "max-suspended-links"),
+            new RemovedKey("address-settings", "home-shard"));
 
     private UnknownKeys() {}
 
     /** @param prefix the path of the section, such as {@code users[0]}; empty at the top level */
     public static ConfigProblem problem(ConfigLocation location, String prefix, String key, ConfigSection section) {
         String path = prefix + "." + key;
-        String name = prefix.replaceAll("\\[[^]]*]", "") + "." + key;
-        if (RENAMED.containsKey(name)) {
-            return ConfigProblem.of(location, path, path + " was renamed: use " + RENAMED.get(name));
+        if (RENAMED.containsKey(path)) {
+            return ConfigProblem.of(location, path, path + " was renamed: use " + RENAMED.get(path));
         }
-        return REMOVED.contains(name)
+        return REMOVED.contains(new RemovedKey(prefix.replaceFirst("\\[.*]$", ""), key))
                 ? ConfigProblem.of(location, path, path + " was removed: delete the key")
                 : ConfigProblem.unknownKey(location, prefix, key, section.keys());
     }

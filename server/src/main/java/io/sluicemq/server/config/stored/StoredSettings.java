@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
+import io.sluicemq.server.config.format.UnknownKeys;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -59,11 +60,15 @@ public record StoredSettings(
                 throw new IllegalArgumentException(
                         "expected format " + FORMAT + ", found '" + json.path("format") + "'");
             }
-            // Earlier versions had this limit for users and groups.
-            for (String accounts : List.of("users", "groups")) {
-                json.path("configuration").path(accounts).findParents("max-suspended-links")
-                        .forEach(account -> ((ObjectNode) account).remove("max-suspended-links"));
-            }
+            UnknownKeys.REMOVED.forEach(removed -> {
+                for (JsonNode parent : List.of(json.path("configuration"), json)) {
+                    JsonNode entries = parent.path(removed.list());
+                    entries.forEach(entry -> entry.asObject().remove(removed.key()));
+                    if (entries instanceof ObjectNode overrides) {
+                        overrides.removeIf(JsonNode::isEmpty);
+                    }
+                }
+            });
             // Earlier versions did not write these fields.
             json.withArrayProperty("policies");
             json.withArrayProperty("link-parameters");
