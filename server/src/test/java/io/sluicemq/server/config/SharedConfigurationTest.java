@@ -63,7 +63,8 @@ class SharedConfigurationTest {
                                       "home-shard": {"home-shard": "none", "max-size-messages": "5"}}}""");
         ConfigValues local = YamlConfigReader.read("", "local", ServerConfigKeys.ROOT, new ArrayList<>());
 
-        ServerConfig config = SharedConfiguration.apply(stored.configuration(), local, ServerConfig.of(local, List.of()));
+        ServerConfig config =
+                SharedConfiguration.apply(stored.configuration(), local, ServerConfig.of(local, List.of()));
 
         assertThat(config.accounts().groups()).hasSize(1);
         assertThat(stored.addressSettings()).isEqualTo(Map.of("home-shard", Map.of("max-size-messages", "5")));
