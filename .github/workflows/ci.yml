@@ -40,6 +40,19 @@ jobs:
             test/report/target/site
             dist/target/bom.json
 
+  site:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    container: buildpack-deps:bookworm-scm
+    steps:
+      - uses: actions/checkout@v5
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends mkdocs mkdocs-material python3-pymdownx npm
+      - run: dist/site/build
+      - uses: actions/upload-artifact@v4
+        with:
+          name: site
+          path: target/site
+
   stages:
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest

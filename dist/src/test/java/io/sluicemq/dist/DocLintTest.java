@@ -300,6 +300,19 @@ class DocLintTest {
         assertThat(DocPage.ROOT.resolve(index)).content().contains(links);
     }
 
+    /** The index is also the navigation of the site. */
+    @Test
+    void shouldListEveryPageInTheIndex() {
+        String index = "docs/README.md";
+        List<String> links = PAGES.stream()
+                .map(DocPage::name)
+                .filter(name -> name.startsWith("docs/") && !name.equals(index))
+                .map(name -> "(" + name.substring("docs/".length()) + ")")
+                .toList();
+
+        assertThat(DocPage.ROOT.resolve(index)).content().contains(links);
+    }
+
     @Test
     void shouldDelegateJavaBlocksToExistingTests() {
         COMPILED.forEach((page, test) -> assertThat(DocPage.ROOT.resolve(test)).content().contains(page));
