@@ -7,6 +7,7 @@ theme:
   logo: icon.svg
   favicon: icon.svg
   features: [navigation.tabs]
+extra: {homepage: index.html}
 extra_css: [assets/site.css]
 plugins:
   - search:

@@ -58,8 +58,8 @@ listeners:
       #client-auth: optional
       # Minimum TLS version.
       #min-version: "1.2"
-    # User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,
-    # they are refused.
+    # User for [clients without credentials](security.md#clients-without-credentials). If unset, they are
+    # refused.
     #anonymous-user: ann
     # Accept any credentials, and serve every client as the `anonymous-user`. The broker warns at startup.
     #ignore-credentials: false
@@ -696,7 +696,7 @@ bridges:
     # `always-sync`: remove a message when the peer has accepted it. `always-async`: remove it when it is sent
     # (at most once). `auto`: sync for persistent messages, async for others.
     #remote-dispatch-type: always-sync
-    # Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](../guides/links.md#links-over-amqp-0-9-1).
+    # Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](links.md#links-over-amqp-0-9-1).
     #protocol: amqp-1-0
     # Maximum messages granted or unsettled per queue.
     #prefetch-size: 1000
@@ -756,7 +756,7 @@ federations:
     # 0 pulls batches only while local consumers have excess capacity. A larger value is a fixed window, which
     # is open while the queue has consumers.
     #consumer-window-size: 0
-    # Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](../guides/links.md#links-over-amqp-0-9-1).
+    # Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](links.md#links-over-amqp-0-9-1).
     #protocol: amqp-1-0
     # Maximum messages granted or unsettled per queue.
     #prefetch-size: 1000

@@ -139,7 +139,7 @@ final class BridgeConfigKeys {
     static final Option<String> PROTOCOL = Option.of(
             "protocol",
             OptionType.oneOf(List.of("amqp-1-0", AMQP_091)),
-            "Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](../guides/links.md#links-over-amqp-0-9-1).")
+            "Protocol of the connection. Use `amqp-0-9-1` for [RabbitMQ](links.md#links-over-amqp-0-9-1).")
             .defaultsTo("amqp-1-0");
 
     static final Option<String> REMOTE_ADDRESS = Option.of(

@@ -98,7 +98,7 @@ public final class ListenerConfigKeys {
     public static final Option<String> ANONYMOUS_USER = Option.of(
             "anonymous-user",
             NameOptionType.NAME,
-            "User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,"
+            "User for [clients without credentials](security.md#clients-without-credentials). If unset,"
                     + " they are refused.")
             .example("ann");
 
