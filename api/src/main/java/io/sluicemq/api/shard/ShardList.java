@@ -44,10 +44,6 @@ public record ShardList(String self, String catalog, List<Shard> shards) {
         return shards.stream().filter(each -> !each.name().equals(self)).toList();
     }
 
-    public boolean holdsCatalog() {
-        return self.equals(catalog);
-    }
-
     public boolean isDraining(String name) {
         return find(name).filter(Shard::draining).isPresent();
     }

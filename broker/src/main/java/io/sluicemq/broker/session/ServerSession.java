@@ -65,7 +65,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
 
-    /** Odd, so that it is never {@link #NO_CONNECTION}. */
+    /** Odd, so that it is never {@link ConnectionIdentity#NO_CONNECTION}. */
     private final long connectionId = ByteBuffer.wrap(CryptoFunctions.randomBytes(Long.BYTES)).getLong() | 1;
 
     private final SessionSpec spec;

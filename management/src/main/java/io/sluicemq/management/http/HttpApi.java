@@ -127,7 +127,7 @@ public final class HttpApi {
         routes.addAll(new PolicyHttpRoutes(server, false).routes());
         routes.addAll(new PolicyHttpRoutes(server, true).routes());
         LinkParameter.COMPONENTS.forEach(each -> routes.addAll(new LinkParameterHttpRoutes(server, each).routes()));
-        routes.addAll(new LimitHttpRoutes(broker, server).routes());
+        routes.addAll(new LimitHttpRoutes(server).routes());
         routes.addAll(new QueueHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new MessageHttpRoutes(broker).routes());
         routes.addAll(new TraceHttpRoutes(broker).routes());

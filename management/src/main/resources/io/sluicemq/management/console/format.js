@@ -93,9 +93,5 @@ export const plural = (n, one, many = one + 's') => count(n) + ' ' + (n === 1 ? 
 
 export const truncate = (text, max) => text.length <= max ? text : text.slice(0, max - 1) + '…';
 
-/** Keeps both ends of the text. */
-export const truncateMiddle = (text, max) =>
-    text.length <= max ? text : text.slice(0, Math.ceil(max / 2) - 1) + '…' + text.slice(-Math.floor(max / 2));
-
 /** Returns text such as ' on shard b'; empty without shards. */
 export const onShard = each => each.shard ? ' on shard ' + each.shard : '';

@@ -72,10 +72,6 @@ final class BridgedSluiceMq implements BridgedNode {
                 .orElseThrow();
     }
 
-    JsonNode get(String path) throws Exception {
-        return JsonMapper.shared().readTree(request("GET", path));
-    }
-
     long cpuNanos() {
         return process.info().totalCpuDuration().orElseThrow().toNanos();
     }

@@ -21,7 +21,6 @@ final class SimulatedProducer extends Producer {
     /** Parked publishes without a confirm yet, in order. */
     private final Map<PublishedMessageModel, CapacityRequest.Requester> parked = new LinkedHashMap<>();
     private boolean throttled;
-    private long refusedUnconfirmed;
     private int seenParked;
 
     SimulatedProducer(ManualLoop loop, String name, SimulationStatistics statistics, boolean mayBeRefused) {
@@ -74,10 +73,6 @@ final class SimulatedProducer extends Producer {
         return found;
     }
 
-    long refusedUnconfirmed() {
-        return refusedUnconfirmed;
-    }
-
     @Override
     protected void onThrottleChanged(boolean hold) {
         throttled = hold;
@@ -114,7 +109,6 @@ final class SimulatedProducer extends Producer {
         InvariantViolationError.unless(mayBeRefused && error instanceof BrokerError.AddressFull,
                 "a publish was rejected: %s", error);
         InvariantViolationError.unless(loop().isCurrent(), "%s was notified of a rejection on the wrong loop", name);
-        refusedUnconfirmed++;
         statistics.refused();
     }
 

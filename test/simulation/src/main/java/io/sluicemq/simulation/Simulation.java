@@ -61,10 +61,6 @@ final class Simulation {
     private record DeferredStep(long step, Runnable task) {}
 
     /** @param limited enables address limits; a disabled feature does not affect the seed's other choices */
-    Simulation(long seed, boolean limited) {
-        this(seed, limited, false, false);
-    }
-
     Simulation(long seed, boolean limited, boolean credit, boolean filters) {
         this(seed, limited, credit, filters, disk -> disk, loop -> loop);
     }
@@ -111,10 +107,6 @@ final class Simulation {
     String summary() {
         return crashes + " restarts, " + audits + " disk audits, " + ledger.confirmed() + " confirmed, "
                 + ledger.settled() + " settled";
-    }
-
-    long crashes() {
-        return crashes;
     }
 
     PendingCommand command(String description) {

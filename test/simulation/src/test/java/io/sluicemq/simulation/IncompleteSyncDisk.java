@@ -1,5 +1,6 @@
 package io.sluicemq.simulation;
 
+import io.sluicemq.simulation.cluster.ForwardingDisk;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
@@ -12,16 +13,15 @@ import java.util.Map;
  * A deliberately faulty disk whose sync omits the end of the last segment write, so one record too many is considered
  * durable. Use it for one broker generation; the deferred bytes are lost with it.
  */
-final class IncompleteSyncDisk implements Disk {
+final class IncompleteSyncDisk extends ForwardingDisk {
 
     /** Less than any record of a message. */
     private static final int HELD_BYTES = 64;
 
-    private final Disk disk;
     private final Map<String, DeferredWrite> held = new HashMap<>();
 
     IncompleteSyncDisk(Disk disk) {
-        this.disk = disk;
+        super(disk);
     }
 
     /** The end of the latest write, which the disk below does not have yet. */
@@ -39,49 +39,24 @@ final class IncompleteSyncDisk implements Disk {
     }
 
     @Override
-    public List<Entry> list() throws IOException {
-        return disk.list();
-    }
-
-    @Override
     public DiskFile create(String name) throws IOException {
-        return new IncompleteSyncFile(disk.create(name));
+        return new IncompleteSyncFile(super.create(name));
     }
 
     @Override
     public DiskFile open(String name) throws IOException {
-        return new IncompleteSyncFile(disk.open(name));
+        return new IncompleteSyncFile(super.open(name));
     }
 
     @Override
     public DiskFile openReadOnly(String name) throws IOException {
-        return new IncompleteSyncFile(disk.openReadOnly(name));
+        return new IncompleteSyncFile(super.openReadOnly(name));
     }
 
     @Override
     public void delete(String name) throws IOException {
         held.remove(name);
-        disk.delete(name);
-    }
-
-    @Override
-    public void rename(String from, String to) throws IOException {
-        disk.rename(from, to);
-    }
-
-    @Override
-    public void syncDirectory() throws IOException {
-        disk.syncDirectory();
-    }
-
-    @Override
-    public long usableBytes() throws IOException {
-        return disk.usableBytes();
-    }
-
-    @Override
-    public String location() {
-        return disk.location();
+        super.delete(name);
     }
 
     private final class IncompleteSyncFile implements DiskFile {

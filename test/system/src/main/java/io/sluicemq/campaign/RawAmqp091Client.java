@@ -231,11 +231,6 @@ public final class RawAmqp091Client implements AutoCloseable {
         socket.setSoTimeout(millis);
     }
 
-    /** Identifies the connection in the broker's log. */
-    public int localPort() {
-        return socket.getLocalPort();
-    }
-
     /** Resets the TCP connection, like a killed process. */
     public void reset() throws IOException {
         socket.setSoLinger(true, 0);

@@ -174,11 +174,6 @@ public final class Amqp091HostileClient implements AutoCloseable {
         socket.shutdownOutput();
     }
 
-    /** Returns the port that identifies this client in the broker's log. */
-    public int localPort() {
-        return socket.getLocalPort();
-    }
-
     /** Closes with a TCP reset. */
     public void reset() throws IOException {
         socket.setSoLinger(true, 0);

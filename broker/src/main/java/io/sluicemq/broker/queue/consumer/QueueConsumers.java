@@ -72,10 +72,6 @@ public final class QueueConsumers {
         return all;
     }
 
-    public boolean hasNonBrowsing() {
-        return all.size() > browsing;
-    }
-
     public boolean hasLocal() {
         return local > 0;
     }

@@ -566,10 +566,6 @@ public final class PagedIndex {
         return position(firstLocation());
     }
 
-    public boolean firstIsTransient() {
-        return isTransient(firstLocation());
-    }
-
     public long firstLocation() {
         return nonEmpty().location(nonEmpty().from());
     }

@@ -163,7 +163,7 @@ class PagedIndexIT {
         for (int i = Math.min(many, model.size()); i > 0; i--) {
             Entry entry = model.removeFirst();
             assertThat(backlog.firstPosition()).isEqualTo(PagedIndex.position(entry.place));
-            assertThat(backlog.firstIsTransient()).isEqualTo(PagedIndex.isTransient(entry.place));
+            assertThat(PagedIndex.isTransient(backlog.firstLocation())).isEqualTo(PagedIndex.isTransient(entry.place));
             assertThat(backlog.firstShare()).isEqualTo(entry.share);
             assertThat(backlog.firstHeaderBytes()).isEqualTo(entry.headerBytes);
             assertThat(backlog.firstBodyBytes()).isEqualTo(entry.bodyBytes);

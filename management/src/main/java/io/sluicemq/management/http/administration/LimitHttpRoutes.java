@@ -20,7 +20,7 @@ import java.util.Optional;
 import tools.jackson.databind.JsonNode;
 
 /** RabbitMQ-compatible HTTP routes for user and virtual host limits. */
-public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
+public record LimitHttpRoutes(ServerAdmin server) {
 
     private static final String USER_LIMIT_PATH = "/api/user-limits/{name}/{limit}";
     private static final String VHOST_LIMIT_PATH = "/api/vhost-limits/{vhost}/{limit}";

@@ -521,10 +521,6 @@ final class StubBrokerSession
         loop.run(() -> completions.get(index).succeed(loop));
     }
 
-    void refused(int index) {
-        loop.run(() -> completions.get(index).fail(loop, new BrokerError.LimitReached("messages", "q", "/", 1)));
-    }
-
     @Override
     public PublishRefusal checkExchange(String exchange) {
         return result instanceof PublishRefusal refusal ? refusal : null;

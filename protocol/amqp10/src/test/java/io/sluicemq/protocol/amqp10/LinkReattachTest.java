@@ -103,22 +103,6 @@ class LinkReattachTest {
         owner.expectNothing();
     }
 
-    private static byte[] toFull(long id) {
-        byte[] to = Amqp10TestFrames.encode(new Properties().setTo("full"));
-        return Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, id),
-                Amqp10TestFrames.join(to, Amqp10TestPeer.message("" + id)));
-    }
-
-    private Amqp10TestPeer senderWithBlockedMessage() {
-        Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
-        peer.send(sender(null));
-        peer.expect(Attach.class);
-        peer.send(toFull(0), toFull(1));
-        assertThat(peer.expect(Disposition.class).getFirst()).isZero();
-        peer.expectNothing();
-        return peer;
-    }
-
     // ---- the peer receives
 
     private static Attach receiver() {

@@ -143,13 +143,6 @@ public final class ShardedBrokers {
         return start(name);
     }
 
-    /** Extends the list, reloads the catalog shard and starts the new shard. */
-    public SluiceMQ add(String name) throws Exception {
-        members.add(name);
-        reload(network(running.keySet().iterator().next()).list().catalog());
-        return start(name);
-    }
-
     public ReloadResult reload(String name) throws Exception {
         return reload(name, config(name));
     }

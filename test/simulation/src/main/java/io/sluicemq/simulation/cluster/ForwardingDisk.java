@@ -6,10 +6,10 @@ import java.io.IOException;
 import java.util.List;
 
 /** Delegates the file operations, but never reports that it is replicated. */
-class ForwardingDisk implements Disk {
+public class ForwardingDisk implements Disk {
     private final Disk disk;
 
-    ForwardingDisk(Disk disk) {
+    protected ForwardingDisk(Disk disk) {
         this.disk = disk;
     }
 

@@ -19,7 +19,6 @@ final class FullSpeedPublisher implements AutoCloseable {
     private final Thread thread;
     private final AtomicLong published = new AtomicLong();
     private final AtomicLong confirmed = new AtomicLong();
-    private volatile long confirmedAtNanos;
     private volatile boolean closing;
     private volatile Exception failure;
 
@@ -73,7 +72,6 @@ final class FullSpeedPublisher implements AutoCloseable {
                 published.incrementAndGet();
                 if (mode == Mode.CONFIRMED) {
                     channel.waitForConfirms();
-                    confirmedAtNanos = System.nanoTime();
                     confirmed.incrementAndGet();
                 }
             }
@@ -91,11 +89,6 @@ final class FullSpeedPublisher implements AutoCloseable {
     /** Counts both acks and nacks. */
     long confirmed() {
         return confirmed.get();
-    }
-
-    /** The {@link System#nanoTime} of the last confirm. */
-    long confirmedAtNanos() {
-        return confirmedAtNanos;
     }
 
     /** The exception that stopped the publisher, or null. */

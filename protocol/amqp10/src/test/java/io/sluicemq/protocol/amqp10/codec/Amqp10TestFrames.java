@@ -27,10 +27,6 @@ public final class Amqp10TestFrames {
     /** A decoded frame. A protocol header has type -1 and no performative. */
     public record Frame(int type, int channel, Object performative, byte[] payload, int size) {
 
-        public boolean isHeader() {
-            return type < 0;
-        }
-
         public boolean isEmpty() {
             return type == 0 && performative == null;
         }
