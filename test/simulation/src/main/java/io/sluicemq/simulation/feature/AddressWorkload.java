@@ -1,5 +1,6 @@
 package io.sluicemq.simulation.feature;
 
+import io.sluicemq.base.resource.Resource;
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
 import io.sluicemq.api.BrokerError;
@@ -89,7 +90,8 @@ final class AddressWorkload extends FeatureWorkload {
             declared.put(name, exists);
             simulation.count(FeatureEvent.ADDRESS_CHANGES, 1);
         }, error -> {
-            if (exists && simulation.wasDiskLimited() && error instanceof BrokerError.Overloaded) {
+            if (exists && simulation.wasDiskLimited() && error instanceof BrokerError.Overloaded overload
+                    && overload.resource() == Resource.JOURNAL_RESERVE) {
                 changing.remove(name);
                 declared.compute(name, (_, _) -> existed); // a refusal changes nothing
             } else {

@@ -251,6 +251,7 @@ public final class FeatureSimulation {
         if (broker().hasFailed()) {
             crash();
         }
+        limitedGeneration = -1;
         workloads.forEach(FeatureWorkload::verify);
     }
 
@@ -265,7 +266,7 @@ public final class FeatureSimulation {
         return Objects.requireNonNull(broker);
     }
 
-    /** Returns whether the disk has been nearly full since the last crash. */
+    /** Returns whether the disk has been nearly full since the last crash or verification, which both free it. */
     boolean wasDiskLimited() {
         return limitedGeneration == generation;
     }
