@@ -1,6 +1,5 @@
 package io.sluicemq.management.http.administration;
 
-import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;

@@ -1,6 +1,5 @@
 package io.sluicemq.simulation.feature;
 
-import io.sluicemq.base.resource.Resource;
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
 import io.sluicemq.api.BrokerError;
@@ -11,6 +10,7 @@ import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.settings.AddressRule;
 import java.util.HashSet;
 import java.util.List;
