@@ -84,6 +84,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
     }
 
     private void serve(JournalReadRequest request) {
+        int lastNearby = -1;
         for (int i = 0; i < request.count; i++) {
             long position = request.positions[request.from + i];
             JournalSegment segment = segments.find(position);
@@ -100,7 +101,10 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                 if (i > 0 && request.bytes() >= options.readBatchBytes()) {
                     return;
                 }
-                readAheadBytes = readAhead(request, i);
+                if (i > lastNearby) {
+                    lastNearby = lastNearby(request, i);
+                }
+                readAheadBytes = (int) (request.positions[request.from + lastNearby] - position) + MIN_READ_BYTES;
                 if (!readWithRetry(segment, position, request)) {
                     return;
                 }
@@ -142,18 +146,18 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                 : payload;
     }
 
-    /** Returns the read size that covers this record and the nearby records requested after it. */
-    private int readAhead(JournalReadRequest request, int index) {
+    /** Returns the index of the last requested record that one read can cover together with this one. */
+    private int lastNearby(JournalReadRequest request, int index) {
         long start = request.positions[request.from + index];
         long end = start;
         for (int i = index + 1; i < request.count; i++) {
             long next = request.positions[request.from + i];
             if (next < end || next - end > MAX_GAP_BYTES || next - start > window.capacity() - MIN_READ_BYTES) {
-                break;
+                return i - 1;
             }
             end = next;
         }
-        return (int) (end - start) + MIN_READ_BYTES;
+        return request.count - 1;
     }
 
     private static IOException segmentDeleted(long position) {
