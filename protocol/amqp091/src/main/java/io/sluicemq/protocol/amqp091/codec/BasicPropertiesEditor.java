@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091.codec;
 
+import java.util.Collections;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
@@ -93,7 +94,7 @@ public final class BasicPropertiesEditor {
      */
     public BasicProperties build() {
         boolean keepsTable = (flags & BasicProperty.HEADERS.flag) != 0;
-        if (!keepsTable && headers.values().stream().anyMatch(value -> value != REMOVED)) {
+        if (!keepsTable && Collections.frequency(headers.values(), REMOVED) < headers.size()) {
             flags |= BasicProperty.HEADERS.flag;
         }
         ByteBuf out = Unpooled.buffer(original.length() + 64);
@@ -124,7 +125,7 @@ public final class BasicPropertiesEditor {
     /** Writes the original entries in [from, end) with edits applied, followed by the new entries. */
     private void writeHeaders(ByteBuf out, int from, int end) {
         byte[] bytes = original.bytes();
-        Map<String, @Nullable Object> left = new LinkedHashMap<>(headers);
+        Map<String, @Nullable Object> left = from == end ? headers : new LinkedHashMap<>(headers);
         int lengthAt = out.writerIndex();
         out.writeInt(0);
         int at = from;
