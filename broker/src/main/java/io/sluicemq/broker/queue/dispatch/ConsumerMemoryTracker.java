@@ -27,8 +27,11 @@ final class ConsumerMemoryTracker {
     private static final int MIN_STALLED_MESSAGES = 1024;
     private static final int SHORTAGE_TIMEOUT_SECONDS = 2;
 
-    /** A transaction that acknowledges only at its end looks like a consumer that processes prefetched messages. */
-    private static final int TRANSACTION_TIMEOUT_SECONDS = 30;
+    /**
+     * A transaction or a reader of a stream that acknowledges only a full batch looks like a consumer that processes
+     * prefetched messages.
+     */
+    private static final int BATCH_TIMEOUT_SECONDS = 30;
 
     private final QueueState queue;
     private final Runnable dispatch;
@@ -51,7 +54,7 @@ final class ConsumerMemoryTracker {
     /** Call directly after {@link QueueConsumer#onDelivered}. */
     void onDelivered(QueueConsumer consumer, Message message) {
         if (!consumer.isPresettled()) {
-            allowance(consumer).add(message);
+            allowance(consumer).add(entryBytes(consumer, message));
             mayBeExhausted |= allowance(consumer).isExhausted();
         }
         if (consumer.hasEnded()) {
@@ -66,6 +69,10 @@ final class ConsumerMemoryTracker {
                     message.chunks() != null && message.chunks().heapBytes() == 0,
                     queue.memory.holdOutput(consumer.client(), message, consumer.leavesMessagesCharged()));
         }
+    }
+
+    private static int entryBytes(QueueConsumer consumer, Message message) {
+        return consumer.stream == null ? UnackedAllowance.entryBytes(message) : UnackedAllowance.STREAM_ENTRY_BYTES;
     }
 
     /** Charges the unsent bytes that neither the queue nor a hold accounts for. This may resume producers. */
@@ -132,7 +139,8 @@ final class ConsumerMemoryTracker {
     }
 
     private boolean isStalled(QueueConsumer consumer) {
-        return !consumer.limitReported && consumer.isLocal() && consumer.awaitsAllowance() && queue.ready.size() > 0;
+        return !consumer.limitReported && consumer.isLocal() && consumer.awaitsAllowance() && queue.ready.size() > 0
+                && (consumer.stream == null || consumer.cursor().next(0) < queue.ready.nextSequence(0));
     }
 
     /** Counts the timer's runs instead of reading the clock, so that a pause of the broker fails no consumer. */
@@ -149,11 +157,11 @@ final class ConsumerMemoryTracker {
     /** Only the client's loop knows whether there is a transaction, and whether the broker delays its commit. */
     private void failUnlessPrefetching(QueueConsumer consumer) {
         boolean accumulates = consumer.accumulatesUnsettled();
-        boolean timedOut = consumer.stalledSeconds > TRANSACTION_TIMEOUT_SECONDS;
+        boolean timedOut = consumer.stalledSeconds > BATCH_TIMEOUT_SECONDS;
         consumer.send(queue.loop(), () -> {
             if (consumer.client().isProducerBlocked()) {
                 consumer.clientLoop().send(queue.loop(), () -> consumer.stalledSeconds = 0);
-            } else if (accumulates || consumer.sink().isPulling() || (timedOut && consumer.sink().isTransacted())) {
+            } else if (accumulates || consumer.sink().isPulling() || (timedOut && (consumer.stream != null || consumer.sink().isTransacted()))) {
                 consumer.clientLoop().send(queue.loop(), () -> {
                     if (consumer.stalledSeconds > SHORTAGE_TIMEOUT_SECONDS && isStalled(consumer)) {
                         fail(consumer);
@@ -180,7 +188,7 @@ final class ConsumerMemoryTracker {
 
     void onSettled(QueueConsumer consumer, Message message) {
         if (consumer.allowance != null) {
-            consumer.allowance.remove(message);
+            consumer.allowance.remove(entryBytes(consumer, message));
             removeIfUnused(consumer, consumer.allowance);
         }
         consumer.releaseIfUnused(queue.loop());

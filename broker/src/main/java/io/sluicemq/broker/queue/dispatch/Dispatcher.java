@@ -466,7 +466,7 @@ public final class Dispatcher {
         entry.assignTo(consumer);
         queue.tracer.onDelivery(entry, HistoryEventKind.READ, "");
         if (!consumer.isPresettled()) {
-            entry.markUnsettledCopy();
+            entry.markUnsettledInStream();
         }
         if (throttle != null) {
             throttle.onDelivered(consumer);

@@ -79,7 +79,7 @@ public final class RedeliveryScheduler {
         entry.markDelayed();
         queue.unacked.add(entry);
         queue.groups.onDelayed(entry);
-        allowance.add(entry.message);
+        allowance.add(UnackedAllowance.entryBytes(entry.message));
         sizeBytes += entry.message.sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         insert(entry, queue.loop().nanoTime());
@@ -160,7 +160,7 @@ public final class RedeliveryScheduler {
         }
         String group = entry.group();
         queue.unacked.remove(entry);
-        requireNonNull(allowance).remove(entry.message);
+        requireNonNull(allowance).remove(UnackedAllowance.entryBytes(entry.message));
         sizeBytes -= entry.message.sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         requeue.accept(entry);

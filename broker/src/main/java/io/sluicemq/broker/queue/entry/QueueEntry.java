@@ -39,6 +39,9 @@ public final class QueueEntry implements Delivery, Runnable {
     /** The {@link #slot} of an unsettled copy. A field of its own would add 8 bytes to the padded entry. */
     private static final long COPY_SLOT = Long.MIN_VALUE;
 
+    /** Replaces the message of every delivery that a stream has sent, because no outcome needs it. */
+    private static final Message SENT_FROM_STREAM = Message.placeholder(0, 0, 0);
+
     private static final Outcome[] OUTCOMES = Outcome.values();
 
     public final QueueEntryOwner queue;
@@ -84,7 +87,7 @@ public final class QueueEntry implements Delivery, Runnable {
      * a message that is or was paged out, as in the paged index.
      */
     public long position = NOT_JOURNALED;
-    /** Bytes of its record that this entry accounts for. */
+    /** Bytes of its record that this entry accounts for. In a delivery from a stream, the size of the message. */
     public int share;
     /** Links in the list of unacknowledged messages. */
     public @Nullable QueueEntry previous;
@@ -141,6 +144,11 @@ public final class QueueEntry implements Delivery, Runnable {
 
     public void markUnsettledCopy() {
         slot = COPY_SLOT;
+    }
+
+    public void markUnsettledInStream() {
+        markUnsettledCopy();
+        share = message.sizeBytes();
     }
 
     /** Returns whether the message must wait for its delivery time again if it is requeued or recovered. */
@@ -236,7 +244,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public void releaseMessage() {
         delivered = null;
         if (isUnsettledCopy()) {
-            message = message.withoutContent();
+            message = assignedConsumer().stream == null ? message.withoutContent() : SENT_FROM_STREAM;
         } else if (assignedConsumer().hasEnded()) {
             // Gets and ended consumers report no written bytes, which would otherwise notify the queue.
             queue.loop().execute(queue::onMessageReleased);
@@ -332,7 +340,8 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public int windowBytes() {
-        return message.sizeBytes();
+        Message current = message;
+        return current == SENT_FROM_STREAM ? share : current.sizeBytes();
     }
 
     @Override

@@ -13,6 +13,9 @@ import java.util.function.IntConsumer;
 @LoopOwned
 public final class UnackedAllowance {
 
+    /** A delivery from a stream keeps only its entry and a slot in the protocol's table. */
+    public static final int STREAM_ENTRY_BYTES = 128;
+
     /** Small, because a client can have any number of allowances. */
     private static final long MIN_BYTES = 4 << 10;
 
@@ -48,23 +51,24 @@ public final class UnackedAllowance {
         return messages;
     }
 
-    private static int entryBytes(Message message) {
+    /** Returns the memory that a message of a queue uses after paging. */
+    public static int entryBytes(Message message) {
         int bytes = message.memoryBytes();
         return bytes < QueueEntry.MIN_PAGEABLE_BYTES ? bytes : Message.OVERHEAD_BYTES;
     }
 
-    public void add(Message message) {
+    public void add(int entryBytes) {
         messages++;
-        usedBytes += entryBytes(message);
+        usedBytes += entryBytes;
         if (!exhausted && !ensureCapacity()) {
             exhausted = true;
             exhaustedCount.accept(1);
         }
     }
 
-    public void remove(Message message) {
+    public void remove(int entryBytes) {
         messages--;
-        usedBytes -= entryBytes(message);
+        usedBytes -= entryBytes;
         retry();
         long surplus = messages == 0 ? reservedBytes : reservedBytes - usedBytes - blockBytes();
         if (surplus > 0 && (messages == 0 || surplus >= blockBytes())) {
