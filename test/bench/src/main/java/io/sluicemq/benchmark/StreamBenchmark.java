@@ -20,7 +20,7 @@ import picocli.CommandLine.Spec;
 @Command(name = "streams", mixinStandardHelpOptions = true, sortOptions = false, showDefaultValues = true,
         description = {
             "Write a stream over AMQP 0-9-1, and read it with one consumer and with many at different offsets.",
-            "SluiceMQ is killed and restarted before the reads. Every offset is verified."})
+            "SluiceMQ is killed and restarted before the reads. Every delivery is verified."})
 public final class StreamBenchmark implements Callable<Integer> {
     /** Messages per second. */
     private record Rates(double written, double readByOne, double readByMany) {}
@@ -37,6 +37,9 @@ public final class StreamBenchmark implements Callable<Integer> {
 
     @Option(names = "--readers", paramLabel = "N", description = "Number of concurrent consumers.")
     private int readers = 100;
+
+    @Option(names = "--read", paramLabel = "N", description = "Most messages that the consumers of one pass read together.")
+    private long maxRead = 5_000_000;
 
     @Option(names = "--size", paramLabel = "BYTES", description = "Message body size, at least 8.")
     private int size = 100;
@@ -57,13 +60,13 @@ public final class StreamBenchmark implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         long peerMessages = Objects.requireNonNullElse(rabbitMqMessages, messages);
-        if (readers < 1 || messages < readers || (peerMessages != 0 && peerMessages < readers) || size < Long.BYTES) {
+        if (readers < 1 || Math.min(messages, maxRead) < readers || (peerMessages != 0 && peerMessages < readers) || size < Long.BYTES) {
             throw new CommandLine.ParameterException(spec.commandLine(),
                     "each reader needs a message, and --size must be 8 or more");
         }
         print("%s%n%s", MachineInfo.description(), MachineInfo.disk(directory));
-        print("%d-byte messages, %d unconfirmed, prefetch %d for one consumer and %d for many", size,
-                StreamLoadClient.UNCONFIRMED, StreamLoadClient.prefetch(1), StreamLoadClient.prefetch(readers));
+        print("%d-byte messages, %d unconfirmed, prefetch %d", size,
+                StreamLoadClient.UNCONFIRMED, StreamLoadClient.PREFETCH);
         Rates own = runSluiceMq();
         print("%n| Broker | Confirms after | Messages | Written/s | Read/s, 1 consumer | Read/s, %d consumers |",
                 readers);
@@ -98,7 +101,7 @@ public final class StreamBenchmark implements Callable<Integer> {
             long killed = System.nanoTime();
             Process second = start(sandbox, target, client.port());
             print("killed, and ready again in %.1f s", (System.nanoTime() - killed) / 1e9);
-            return new Rates(written, client.read(messages, 1, () -> null), client.read(messages, readers, () -> {
+            return new Rates(written, client.read(messages, maxRead, 1, () -> null), client.read(messages, maxRead, readers, () -> {
                 LiveHeapProbe.bytes(second.pid(), sandbox.directory())
                         .ifPresent(bytes -> print("live heap with %d consumers: %d MiB", readers,
                                 DiskUsageProbe.mebibytes(bytes)));
@@ -120,8 +123,8 @@ public final class StreamBenchmark implements Callable<Integer> {
             RabbitMqTarget target = new RabbitMqTarget("rabbitmq", 1, false);
             target.prepare(sandbox);
             StreamLoadClient client = new StreamLoadClient(target.start(sandbox, false, "").port(), size);
-            Rates rates = new Rates(client.write(count), client.read(count, 1, () -> null),
-                    client.read(count, readers, () -> null));
+            Rates rates = new Rates(client.write(count), client.read(count, maxRead, 1, () -> null),
+                    client.read(count, maxRead, readers, () -> null));
             printRow("RabbitMQ " + target.version(), "a write to the page cache", count, rates);
             return rates;
         }

@@ -20,15 +20,11 @@ import java.util.concurrent.atomic.LongAdder;
 /** Writes a stream over AMQP 0-9-1, in which each message starts with its expected offset, and verifies it. */
 record StreamLoadClient(int port, int bodyBytes) {
     static final int UNCONFIRMED = 2_000;
-    static final int ACKS_PER_PREFETCH = 10;
+    static final int PREFETCH = 1_000;
 
+    private static final int ACK_BATCH = 100;
     private static final String STREAM = "stream";
     private static final long STALL_SECONDS = 120;
-
-    /** Unacknowledged deliveries use the broker's memory, so their total is limited to what a small heap holds. */
-    static int prefetch(int readers) {
-        return Math.clamp(10_000 / readers, ACKS_PER_PREFETCH, 1_000);
-    }
 
     private Connection connect() throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
@@ -64,25 +60,27 @@ record StreamLoadClient(int port, int bodyBytes) {
     }
 
     /**
-     * Reads the stream once, in equal parts with one connection each, and returns the messages per second.
+     * Reads ranges at evenly spaced offsets with one connection each, and returns the messages per second.
      *
+     * @param maxRead limits the messages of all ranges together
      * @param whileOpen runs at the end, while all consumers wait at their offsets
      */
-    double read(long messages, int readers, Callable<?> whileOpen) throws Exception {
+    double read(long messages, long maxRead, int readers, Callable<?> whileOpen) throws Exception {
         List<Connection> connections = new ArrayList<>();
         try {
             for (int i = 0; i < readers; i++) {
                 connections.add(connect());
             }
+            long each = Math.min(messages, maxRead) / readers;
             LongAdder received = new LongAdder();
             CompletableFuture<?>[] parts = new CompletableFuture<?>[readers];
             long start = System.nanoTime();
             for (int i = 0; i < readers; i++) {
-                parts[i] = readRange(connections.get(i).createChannel(), messages * i / readers,
-                        messages * (i + 1) / readers, prefetch(readers), received);
+                long from = messages * i / readers;
+                parts[i] = readRange(connections.get(i).createChannel(), from, from + each, received);
             }
             awaitWhileProgressing(CompletableFuture.allOf(parts), received);
-            double rate = perSecond(messages, start);
+            double rate = perSecond(each * readers, start);
             whileOpen.call();
             return rate;
         } finally {
@@ -90,10 +88,9 @@ record StreamLoadClient(int port, int bodyBytes) {
         }
     }
 
-    private static CompletableFuture<Void> readRange(Channel channel, long from, long to, int prefetch,
-            LongAdder received) throws IOException {
+    private static CompletableFuture<Void> readRange(Channel channel, long from, long to, LongAdder received) throws IOException {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        channel.basicQos(prefetch);
+        channel.basicQos(PREFETCH);
         channel.basicConsume(STREAM, false, Map.of("x-stream-offset", from), (_, delivery) -> {
             long tag = delivery.getEnvelope().getDeliveryTag();
             long expected = from + tag - 1;
@@ -105,7 +102,7 @@ record StreamLoadClient(int port, int bodyBytes) {
                         new IOException("expected " + expected + ", got message " + number + " at offset " + offset));
             } else if (expected >= to - 1) {
                 done.complete(null);
-            } else if (tag % (prefetch / ACKS_PER_PREFETCH) == 0) {
+            } else if (tag % ACK_BATCH == 0) {
                 channel.basicAck(tag, true);
             }
         }, (_, signal) -> done.completeExceptionally(signal));
