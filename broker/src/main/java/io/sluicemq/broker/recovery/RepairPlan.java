@@ -1,5 +1,6 @@
 package io.sluicemq.broker.recovery;
 
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -201,6 +202,10 @@ public final class RepairPlan {
             }
         }
         reportLost(queue, count, lostPositions.getMin(), lostPositions.getMax());
+        if (queue.spec().isStream() && queue.spec().role() == QueueRole.CLIENT && salvage.hasGapAfter(0)) {
+            findings.add("UNCERTAIN offsets of " + nameOf(queue)
+                    + ": the newest may change or repeat, so resume its consumers at a timestamp");
+        }
         if (newQueues.containsKey(queue.id())) {
             findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + nameOf(queue) + ": "
                     + newQueues.get(queue.id()));
