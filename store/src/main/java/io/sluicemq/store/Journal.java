@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -66,6 +67,7 @@ public final class Journal {
     private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
     private final ChunkIndex chunks = new ChunkIndex(this);
     private final AtomicReference<@Nullable Runnable> releaseListener = new AtomicReference<>();
+    private final ConcurrentLinkedQueue<SyncWaiter> syncWaiters = new ConcurrentLinkedQueue<>();
     private volatile long durable;
     private volatile boolean housekeeperAwaitsSync;
     private volatile Consumer<IOException> readFailureListener = failure -> {};
@@ -536,6 +538,31 @@ public final class Journal {
         wakeWriter();
     }
 
+    private record SyncWaiter(long position, Loop loop, Runnable task) {}
+
+    /**
+     * Runs the task when all {@link #durable} records would survive a power failure. With {@link SyncMode.Always} that
+     * is at once, and any other mode may need an extra sync. Call on the given loop.
+     */
+    public void whenSynced(Loop loop, Runnable task) {
+        long position = durable;
+        if (options.sync() instanceof SyncMode.Always || synced() >= position) {
+            task.run();
+            return;
+        }
+        syncWaiters.add(new SyncWaiter(position, loop, task));
+        requestSync(position);
+        releaseSyncWaiters(); // the writer may have synced before it could see this waiter
+    }
+
+    private void releaseSyncWaiters() {
+        for (SyncWaiter each : syncWaiters) {
+            if (each.position <= synced() && syncWaiters.remove(each)) {
+                each.loop.execute(each.task);
+            }
+        }
+    }
+
     /** Returns whether the position is synced. If not, requests a sync, after which the housekeeper is woken. */
     boolean syncForHousekeeper(long position) {
         housekeeperAwaitsSync = true;
@@ -576,6 +603,7 @@ public final class Journal {
 
     /** Wakes the workers that wait for a physical sync, whatever the sync mode. Writer thread only. */
     void onSynced(long position) {
+        releaseSyncWaiters();
         if (checkpointer.isBusy()) {
             Objects.requireNonNull(checkpointWorker).wake();
         }

@@ -474,6 +474,11 @@ public final class BrokerJournal implements JournalListener {
         }
     }
 
+    /** See {@link Journal#whenSynced}. */
+    public void whenSynced(Runnable task) {
+        journal.whenSynced(loop, task);
+    }
+
     private void awaitPosition(long position, Runnable action) {
         boolean first = waits.isEmpty();
         if (first && !client.await(position)) {

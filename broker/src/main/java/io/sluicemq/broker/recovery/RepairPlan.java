@@ -1,8 +1,8 @@
 package io.sluicemq.broker.recovery;
 
-import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.journal.CommitRecord;

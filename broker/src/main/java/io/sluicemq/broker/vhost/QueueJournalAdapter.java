@@ -175,6 +175,11 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
+    public void whenSynced(Runnable task) {
+        context.journal().whenSynced(task);
+    }
+
+    @Override
     public void recordFailedDelivery(long position, int count) {
         context.journal().failed(queue.id(), position, count);
     }

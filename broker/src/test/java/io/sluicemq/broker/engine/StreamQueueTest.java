@@ -6,8 +6,13 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.broker.engine.TestBodies.Download;
+import io.sluicemq.broker.engine.TestBodies.Upload;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.recovery.RepairPlan;
 import io.sluicemq.broker.settings.AddressConfigKeys;
@@ -15,7 +20,9 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
+import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalSalvage;
+import io.sluicemq.store.SyncMode;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import java.io.IOException;
@@ -23,9 +30,11 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -38,11 +47,14 @@ import org.junit.jupiter.params.provider.ValueSource;
 class StreamQueueTest {
     private JournaledTestBroker broker;
     private TestClient client;
+    private final List<String> limitErrors = new ArrayList<>();
 
     private void start(Map<String, Object> retention) {
-        use(JournaledTestBroker.open(
-                new JournaledTestBroker.Setup(2, JournaledTestBroker.SMALL.withCompaction(0.25, 1 << 30))
-                        .withMemory(1 << 20)));
+        start(retention, JournaledTestBroker.SMALL.withCompaction(0.25, 1 << 30));
+    }
+
+    private void start(Map<String, Object> retention, JournalOptions options) {
+        use(JournaledTestBroker.open(new JournaledTestBroker.Setup(2, options).withMemory(1 << 20)));
         Map<String, Object> arguments = new HashMap<>(retention);
         arguments.put("x-queue-type", "stream");
         client.declaresDurable("s", arguments);
@@ -68,6 +80,11 @@ class StreamQueueTest {
             @Override
             public BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
                 return null;
+            }
+
+            @Override
+            public void onUnacknowledgedLimit(String reason) {
+                limitErrors.add(reason);
             }
         };
         consumer.onDelivery = (to, delivery) -> {
@@ -267,6 +284,115 @@ class StreamQueueTest {
         assertThat(broker.messageBytes()).isEqualTo(unread);
     }
 
+    /** A tenth of 100 consumers and of the memory that a heap of 128 MiB has for their deliveries. */
+    @Test
+    void shouldFillThePrefetchOfManyConsumersThatDoNotAcknowledge() {
+        start(Map.of());
+        limitUnacknowledgedMemory((128 << 20) / 50);
+        for (int i = 0; i < 20; i++) {
+            client.does(() -> IntStream.range(0, 50)
+                    .forEach(_ -> client.client.producers().publish(TestBroker.message("", "s", "x".repeat(100)),
+                            null)));
+        }
+
+        for (int i = 0; i < 10; i++) {
+            client = broker.connect(i % 2);
+            assertThat(stall("first", 1000).deliveries).hasSize(1000);
+        }
+    }
+
+    private void limitUnacknowledgedMemory(long bytes) {
+        broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(bytes);
+    }
+
+    @Test
+    void shouldKeepNoMessageForASentDelivery() {
+        start(Map.of());
+        fill(0, 11);
+        List<Delivery> sent = stall(9, 2).deliveries;
+        List<Integer> sizes = sent.stream().map(Delivery::windowBytes).toList();
+
+        client.does(() -> sent.forEach(Delivery::releaseMessage));
+
+        assertThat(((QueueEntry) sent.getFirst()).message).isSameAs(((QueueEntry) sent.getLast()).message);
+        assertThat(sent).map(Delivery::windowBytes).isEqualTo(sizes);
+    }
+
+    @Test
+    void shouldNameTheLimitThatKeepsAConsumerFromCompletingItsBatch() {
+        start(Map.of());
+        limitUnacknowledgedMemory(1);
+        fill(0, 32);
+        TestConsumer consumer = stall("first", 100);
+        pass(40);
+        assertThat(limitErrors).as("at the end of the stream").isEmpty();
+
+        fill(32, 100);
+        pass(29);
+        assertThat(limitErrors).isEmpty();
+        pass(4);
+
+        assertRange(consumer, 0, 32);
+        assertThat(limitErrors).singleElement().asString().contains("limits.message-memory");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldKeepDeliveredOffsetsThroughAPowerFailureWithARelaxedSyncMode(boolean interval) {
+        start(Map.of(),
+                JournaledTestBroker.SMALL.withSync(interval ? new SyncMode.Interval(60_000) : new SyncMode.Os()));
+        fill(0, 3);
+        TestConsumer consumer = stall("first", 5);
+        fill(3, 5);
+        fill(5, 8);
+        assertRange(consumer, 0, 5);
+
+        use(broker.crashAndReopen());
+
+        assertRange(read("first"), 0, 5); // the messages that no consumer has read caused no sync
+    }
+
+    @Test
+    void shouldDeliverOrCountEveryMessageWhileRetentionRacesTheReads() {
+        start(Map.of("x-max-length-bytes", 100));
+        broker.schedule = new SplittableRandom(7);
+        TestConsumer consumer = read("first");
+
+        for (int i = 0; i < 2000; i++) {
+            Message message = TestBroker.message("", "s", "" + i);
+            client.loop.execute(() -> client.client.producers().publish(message, null));
+            broker.stepRandomly();
+        }
+        broker.settle();
+
+        assertThat(entries(consumer)).allMatch(each -> each.matches("(\\d+)=\\1")).endsWith("1999=1999");
+        assertThat(consumer.deliveries).map(Delivery::streamOffset).isSorted().doesNotHaveDuplicates();
+        assertThat(broker.counters().get(Counter.STREAM_MESSAGES_MISSED)).isPositive()
+                .isEqualTo(2000 - consumer.deliveries.size());
+    }
+
+    @Test
+    void shouldCompleteALargeDeliveryThatRetentionHasRemoved() {
+        start(Map.of("x-max-age", "10s"));
+        byte[] content = TestBodies.content(1, 400_000);
+        TestConsumer consumer = stall("first", 1);
+        consumer.onDelivery = (_, _) -> {};
+        Upload upload = new Upload(TestBroker.message("", "s", ""), content, 3000,
+                message -> client.client.producers().publish(message, null));
+        client.does(() -> upload.start(client));
+        pass(12);
+        broker.checkpoint();
+        assertThat(broker.queue("s").stream().firstOffset()).isOne();
+
+        Message message = consumer.deliveries.getFirst().message();
+        Download download = client.<Download>asks(reply -> reply.onSuccess(new Download(client, message))).result();
+        client.does(download::onReadable);
+        client.closes();
+
+        assertThat(download.bytes()).isEqualTo(content);
+        assertThat(broker.counters().get(Counter.CHUNKED_BODIES)).isZero();
+    }
+
     @Test
     void shouldNotHoldTheCapacityOfAnExchange() {
         start(Map.of());
@@ -319,15 +445,28 @@ class StreamQueueTest {
                 IntStream.range(0, 101).filter(i -> i != block.firstSequence()).mapToObj(i -> i + "=" + i).toList());
     }
 
+    @Test
+    void shouldReportThatARepairMayHaveLostOffsets(@TempDir Path directory) throws IOException {
+        start(Map.of());
+        long first = broker.log().end();
+        fill(0, 3);
+        broker.store.close();
+        flipByteOfRecord(first);
+
+        assertThat(repairIn(directory)).filteredOn(each -> each.startsWith("UNCERTAIN")).singleElement().asString()
+                .contains("queue 's'");
+    }
+
     /** Repair works on real files, so the journal is copied there and back. */
-    private void repairIn(Path directory) throws IOException {
+    private List<String> repairIn(Path directory) throws IOException {
         Path journal = Files.createDirectory(directory.resolve("log"));
         for (Disk.Entry each : broker.disk.list()) {
             Files.write(journal.resolve(each.name()), broker.disk.content(each.name()));
             broker.disk.delete(each.name());
         }
         JournalSalvage salvage = JournalSalvage.scan(journal);
-        salvage.rewrite(RepairPlan.of(salvage, null).chunks(), Files.createDirectory(directory.resolve("originals")));
+        RepairPlan plan = RepairPlan.of(salvage, null);
+        salvage.rewrite(plan.chunks(), Files.createDirectory(directory.resolve("originals")));
         try (Stream<Path> files = Files.list(journal)) {
             for (Path each : files.toList()) {
                 try (DiskFile file = broker.disk.create(each.getFileName().toString())) {
@@ -337,6 +476,7 @@ class StreamQueueTest {
             }
         }
         broker.disk.syncDirectory();
+        return plan.findings();
     }
 
     private void flipByteOfRecord(long position) throws IOException {

@@ -38,7 +38,8 @@ public final class StreamBenchmark implements Callable<Integer> {
     @Option(names = "--readers", paramLabel = "N", description = "Number of concurrent consumers.")
     private int readers = 100;
 
-    @Option(names = "--read", paramLabel = "N", description = "Most messages that the consumers of one pass read together.")
+    @Option(names = "--read", paramLabel = "N",
+            description = "Most messages that the consumers of one pass read together.")
     private long maxRead = 5_000_000;
 
     @Option(names = "--size", paramLabel = "BYTES", description = "Message body size, at least 8.")
@@ -60,7 +61,8 @@ public final class StreamBenchmark implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         long peerMessages = Objects.requireNonNullElse(rabbitMqMessages, messages);
-        if (readers < 1 || Math.min(messages, maxRead) < readers || (peerMessages != 0 && peerMessages < readers) || size < Long.BYTES) {
+        if (readers < 1 || Math.min(messages, maxRead) < readers || (peerMessages != 0 && peerMessages < readers)
+                || size < Long.BYTES) {
             throw new CommandLine.ParameterException(spec.commandLine(),
                     "each reader needs a message, and --size must be 8 or more");
         }
@@ -101,12 +103,13 @@ public final class StreamBenchmark implements Callable<Integer> {
             long killed = System.nanoTime();
             Process second = start(sandbox, target, client.port());
             print("killed, and ready again in %.1f s", (System.nanoTime() - killed) / 1e9);
-            return new Rates(written, client.read(messages, maxRead, 1, () -> null), client.read(messages, maxRead, readers, () -> {
-                LiveHeapProbe.bytes(second.pid(), sandbox.directory())
-                        .ifPresent(bytes -> print("live heap with %d consumers: %d MiB", readers,
-                                DiskUsageProbe.mebibytes(bytes)));
-                return null;
-            }));
+            return new Rates(written, client.read(messages, maxRead, 1, () -> null),
+                    client.read(messages, maxRead, readers, () -> {
+                        LiveHeapProbe.bytes(second.pid(), sandbox.directory())
+                                .ifPresent(bytes -> print("live heap with %d consumers: %d MiB", readers,
+                                        DiskUsageProbe.mebibytes(bytes)));
+                        return null;
+                    }));
         }
     }
 

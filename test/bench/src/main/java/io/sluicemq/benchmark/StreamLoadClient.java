@@ -88,7 +88,8 @@ record StreamLoadClient(int port, int bodyBytes) {
         }
     }
 
-    private static CompletableFuture<Void> readRange(Channel channel, long from, long to, LongAdder received) throws IOException {
+    private static CompletableFuture<Void> readRange(Channel channel, long from, long to, LongAdder received)
+            throws IOException {
         CompletableFuture<Void> done = new CompletableFuture<>();
         channel.basicQos(PREFETCH);
         channel.basicConsume(STREAM, false, Map.of("x-stream-offset", from), (_, delivery) -> {

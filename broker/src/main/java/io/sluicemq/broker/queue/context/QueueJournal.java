@@ -116,6 +116,9 @@ public interface QueueJournal {
     /** Runs {@code task} when everything recorded so far is durable. */
     void whenDurable(Runnable task);
 
+    /** Runs {@code task} when everything that is durable now would survive a power failure, in any sync mode. */
+    void whenSynced(Runnable task);
+
     /** Whether the queue fails over to other nodes. May be called on any loop. */
     boolean isReplicated();
 }

@@ -161,7 +161,8 @@ final class ConsumerMemoryTracker {
         consumer.send(queue.loop(), () -> {
             if (consumer.client().isProducerBlocked()) {
                 consumer.clientLoop().send(queue.loop(), () -> consumer.stalledSeconds = 0);
-            } else if (accumulates || consumer.sink().isPulling() || (timedOut && (consumer.stream != null || consumer.sink().isTransacted()))) {
+            } else if (accumulates || consumer.sink().isPulling()
+                    || (timedOut && (consumer.stream != null || consumer.sink().isTransacted()))) {
                 consumer.clientLoop().send(queue.loop(), () -> {
                     if (consumer.stalledSeconds > SHORTAGE_TIMEOUT_SECONDS && isStalled(consumer)) {
                         fail(consumer);

@@ -10,10 +10,8 @@ import java.util.List;
  * @param offsets those of the messages, possibly followed by others
  * @param next the offset at which the next read continues
  * @param located whether the read has found its first message or the end, so that {@code start} reflects its time
- * @param failed whether the journal is unreadable at {@code next}, which has been logged
  */
-public record StreamBatch(long start, List<Message> messages, long[] offsets, long next, boolean located,
-        boolean failed) {
+public record StreamBatch(long start, List<Message> messages, long[] offsets, long next, boolean located) {
     public long offset(int index) {
         return offsets[index];
     }

@@ -12,7 +12,6 @@ import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -35,15 +34,13 @@ public final class StreamMessages {
     /** Keeps the records small enough for the space that a full journal has in reserve. */
     private static final int OFFSETS_PER_RECORD = 128;
 
-    private record Waiter(long end, Runnable task) {}
-
     private final QueueState queue;
     private final QueuePager pager;
     private final IndexSeeker seeker = new IndexSeeker();
-    private final ArrayDeque<Waiter> waiters = new ArrayDeque<>(0);
     private List<IndexEntry> unrecorded = new ArrayList<>(0);
     private boolean syncScheduled;
     private long readableEnd;
+    private long syncedEnd;
     private long latestMillis;
     private long cacheBytes;
 
@@ -131,19 +128,7 @@ public final class StreamMessages {
 
     private void onDurable(long end) {
         readableEnd = Math.max(readableEnd, end);
-        while (!waiters.isEmpty() && waiters.element().end <= readableEnd) {
-            waiters.remove().task.run();
-        }
         queue.onReadCompleted();
-    }
-
-    /** Runs the task when the messages that have been appended so far are readable, which may be at once. */
-    public void whenReadable(Runnable task) {
-        if (readableEnd == nextOffset()) {
-            task.run();
-        } else {
-            waiters.add(new Waiter(nextOffset(), task));
-        }
     }
 
     /**
@@ -159,7 +144,7 @@ public final class StreamMessages {
         seeker.seek(index(), new IndexSeeker.Request(from, millis, count, maxBytes), found -> {
             if (found.unreadable() instanceof IndexBlock block) {
                 checkFailure(Math.max(from, block.firstSequence()), () -> {},
-                        failed -> listener.accept(new StreamBatch(from, List.of(), new long[0], from, false, failed)));
+                        () -> listener.accept(new StreamBatch(from, List.of(), new long[0], from, false)));
             } else {
                 long first = found.sequences().length == 0 ? Math.max(from, nextOffset()) : found.sequences()[0];
                 new BatchRead(fromMillis == ANY_TIME ? from : first, first, found, listener).start();
@@ -171,23 +156,30 @@ public final class StreamMessages {
     /**
      * Compaction or retention may have released a record after the seek. Only the current index entry can tell that
      * from corruption, so this loads it.
-     *
-     * @param onDone receives whether reads are suspended because of a failure
      */
-    private void checkFailure(long offset, Runnable onLoaded, Consumer<Boolean> onDone) {
+    private void checkFailure(long offset, Runnable onLoaded, Runnable onDone) {
         StoredIndex.ResultListener listener = loaded -> {
             if (loaded) {
                 onLoaded.run();
             } else {
                 pager.backOff();
             }
-            onDone.accept(!pager.mayScan());
+            onDone.run();
         };
         if (queue.ready.isStored(0, offset)) {
             index().load(offset, listener);
         } else {
             listener.onResult(true);
         }
+    }
+
+    /** A relaxed sync mode may lose confirmed messages, but must not reuse an offset that a consumer has seen. */
+    private void syncOffsets(Runnable onSynced) {
+        long end = readableEnd;
+        queue.journal.whenSynced(() -> {
+            syncedEnd = Math.max(syncedEnd, end);
+            onSynced.run();
+        });
     }
 
     private final class BatchRead implements QueueJournal.MessageReadCallback {
@@ -208,7 +200,9 @@ public final class StreamMessages {
             int end = Arrays.binarySearch(found.sequences(), readableEnd);
             int count = end < 0 ? -end - 1 : end;
             if (count == 0) {
-                queue.loop().execute(() -> complete(false));
+                queue.loop().execute(this::complete);
+            } else if (found.sequences()[count - 1] >= syncedEnd) {
+                syncOffsets(() -> queue.journal.read(found.positions(), count, found.sizeBytes(), this));
             } else {
                 queue.journal.read(found.positions(), count, found.sizeBytes(), this);
             }
@@ -222,7 +216,7 @@ public final class StreamMessages {
         @Override
         public void onComplete(int read, @Nullable IOException failure) {
             if (failure == null || read > 0) {
-                complete(false); // the next read begins with the failed record
+                complete(); // the next read begins with the failed record
                 return;
             }
             checkFailure(first, () -> {
@@ -232,9 +226,9 @@ public final class StreamMessages {
             }, this::complete);
         }
 
-        private void complete(boolean failed) {
+        private void complete() {
             long next = messages.isEmpty() ? first : found.sequences()[messages.size() - 1] + 1;
-            listener.accept(new StreamBatch(start, messages, found.sequences(), next, true, failed));
+            listener.accept(new StreamBatch(start, messages, found.sequences(), next, true));
         }
     }
 

@@ -1,10 +1,10 @@
 package io.sluicemq.protocol.amqp091.codec;
 
-import java.util.Collections;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
