@@ -233,6 +233,9 @@ public final class LocalTransaction implements Transaction {
         afterRouting(() -> {
             if (buffer.failure() instanceof BrokerError failure) {
                 callback.onFailure(failure);
+            } else if (buffer.checkTargets() instanceof BrokerError deleted) {
+                buffer.discard();
+                callback.onFailure(deleted);
             } else {
                 CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
             }

@@ -4,6 +4,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
@@ -13,6 +16,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -327,6 +331,28 @@ final class TransactionBuffer {
         } else {
             abortCommit.accept(failure);
         }
+    }
+
+    /**
+     * Returns the error if all queues of a message have been deleted since it was sent, or null. Subscriptions and
+     * temporary queues end with their consumers, which is not a failure of the producer.
+     */
+    @Nullable
+    BrokerError checkTargets() {
+        for (var batch : batches.entrySet()) {
+            QueueProxy target = batch.getKey();
+            if (target.queue().isRemoved() && outlivesConsumers(target) && batch.getValue().stream().anyMatch(
+                    publish -> Arrays.stream(publish.route.targets()).allMatch(each -> each.queue().isRemoved()))) {
+                return new BrokerError.NotFound(BrokerError.Kind.QUEUE, target.queue().name(), session.host().name());
+            }
+        }
+        return null;
+    }
+
+    private static boolean outlivesConsumers(QueueProxy queue) {
+        QueueSpec spec = queue.spec();
+        return queue.isShared() && spec.role() == QueueRole.CLIENT && !spec.autoDelete()
+                && spec.routingType() == RoutingType.ANYCAST;
     }
 
     /** Returns the limit that the transaction exceeded, or null. */

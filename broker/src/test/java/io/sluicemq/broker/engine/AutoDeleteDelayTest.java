@@ -74,7 +74,7 @@ class AutoDeleteDelayTest {
 
         RecordingCallback<Void> commit = client.asks(transaction::commit);
 
-        assertThat(commit.error()).isInstanceOf(BrokerError.Unavailable.class);
+        assertThat(commit.error()).isInstanceOf(BrokerError.NotFound.class);
         assertThat(client.depth("declared")).isZero();
     }
 }

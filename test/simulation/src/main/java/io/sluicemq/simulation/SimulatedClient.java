@@ -412,6 +412,9 @@ final class SimulatedClient implements SessionListener {
                 // A lasting alarm rolls back the transactions that hold its resource.
                 mayBeRefused |= (error instanceof BrokerError.Overloaded || error instanceof BrokerError.LimitReached)
                         && alarms > tx.earlierAlarms;
+                mayBeRefused |= error instanceof BrokerError.NotFound deleted
+                        && tx.publishes.stream().flatMap(sent -> sent.copies.stream())
+                                .anyMatch(copy -> copy.queue.temporary && copy.queue.name.equals(deleted.name()));
                 InvariantViolationError.unless(mayBeRefused || closing && error instanceof BrokerError.Unavailable,
                         "%s was rejected: %s",
                         tx, error);

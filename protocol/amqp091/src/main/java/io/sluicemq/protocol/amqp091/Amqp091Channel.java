@@ -335,6 +335,11 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
             })
                     .onFailure(error -> {
                         current.onCommitFailed();
+                        if (error instanceof BrokerError.NotFound deleted) { // with RabbitMQ's reply code
+                            fail(ReplyCode.PRECONDITION_FAILED, method.id(),
+                                    "transaction rolled back, because queue '" + deleted.name() + "' was deleted");
+                            return true;
+                        }
                         return false;
                     })
                     .onLateFailure(() -> {

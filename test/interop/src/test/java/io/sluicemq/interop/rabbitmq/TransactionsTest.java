@@ -158,4 +158,25 @@ class TransactionsTest {
         assertThat(lab.drain(from)).isEmpty();
         assertThat(lab.drain(to)).containsExactly(numbers(1, 200));
     }
+
+    @Test
+    void shouldRollBackIfAQueueWasDeletedUnlessItEndsWithItsConsumer(InteropFixture lab) throws Exception {
+        String kept = lab.queue();
+        String deleted = lab.queue();
+        Channel channel = lab.channel();
+        String temporary = channel.queueDeclare().getQueue();
+        channel.txSelect();
+        channel.basicPublish("", kept, null, bytes("committed"));
+        channel.basicPublish("", temporary, null, bytes("reply"));
+        channel.queueDelete(temporary);
+        channel.txCommit();
+        channel.basicPublish("", kept, null, bytes("rolled back"));
+        channel.basicPublish("", deleted, null, bytes("order"));
+        channel.queueDelete(deleted, false, true);
+        channel.queueDeclare(deleted, true, false, false, null);
+
+        AmqpCloseReason.of(channel::txCommit).shouldBe(AmqpCloseReason.channel(406,
+                "PRECONDITION_FAILED - transaction rolled back, because queue '" + deleted + "' was deleted", "90.20"));
+        assertThat(lab.drain(kept)).containsExactly("committed");
+    }
 }
