@@ -72,6 +72,8 @@ public final class ClientSessionRegistry {
     private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
     /** The number of sessions that subscribe to each shared queue. */
     private final Map<String, Integer> members = new HashMap<>();
+    /** Those of the members that have QoS 0 and no connection. */
+    private final Map<String, Set<ClientSession>> absentMembers = new HashMap<>();
 
     /** By client ID, because a will can outlive its session. */
     private final Map<String, TreeMap<String, Integer>> pendingWills = new HashMap<>();
@@ -113,6 +115,7 @@ public final class ClientSessionRegistry {
             found.holder.takeOver().run();
         } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
             found.holder = request;
+            setAbsent(found, false);
             update(found, found.state.with(request.expiryMillis(), 0));
             host.home().whenDurable(() -> request.response().done(loop(), opened(found, true)));
         } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
@@ -261,7 +264,27 @@ public final class ClientSessionRegistry {
         }
     }
 
+    private void setAbsent(ClientSession session, boolean absent) {
+        session.subscriptions().stream().filter(each -> !each.group().isEmpty() && !each.collectsOffline())
+                .map(session::queueOf).forEach(queue -> {
+                    Set<ClientSession> all = absentMembers.computeIfAbsent(queue, _ -> new HashSet<>());
+                    if (absent ? all.add(session) : all.remove(session)) {
+                        updateSharedQueue(queue);
+                    }
+                });
+    }
+
+    /** A shared queue collects nothing while all its members are absent. */
+    private void updateSharedQueue(String queue) {
+        if (absentMembers.get(queue) instanceof Set<ClientSession> absent
+                && host.table().queue(queue) instanceof QueueProxy proxy) {
+            boolean collects = absent.size() < members.getOrDefault(queue, 0);
+            proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(_ -> collects));
+        }
+    }
+
     private void setOfflineTopics(ClientSession session) {
+        setAbsent(session, true);
         if (host.table().queue(session.queue) instanceof QueueProxy proxy) {
             proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(session.offlineTopics()));
         }
@@ -360,6 +383,7 @@ public final class ClientSessionRegistry {
         }
         publishWill(session);
         session.append(host.home(), new SessionRecord.Ended(session.id));
+        setAbsent(session, false);
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue, () -> {});
         session.memory.release(bytesOf(session.state) + session.values().keySet().toJavaStream()
@@ -374,13 +398,16 @@ public final class ClientSessionRegistry {
     /** Keeps a shared queue until the matching {@link #leave}. */
     public void join(String queue) {
         members.merge(queue, 1, Integer::sum);
+        updateSharedQueue(queue);
     }
 
     public void leave(String queue) {
         if (members.merge(queue, -1, Integer::sum) == 0) {
             members.remove(queue);
+            absentMembers.remove(queue);
             deleteQueue(queue, () -> {});
         }
+        updateSharedQueue(queue);
     }
 
     /** Runs {@code done} once the routing table has no such queue. */

@@ -232,4 +232,23 @@ class MqttConnectionTest extends MqttFixture {
         broker.advance(Duration.ofSeconds(1));
         assertThat(new MqttWireClient(broker).call(connectPacket("c"))).containsExactly("CONNACK 00");
     }
+
+    @Test
+    void shouldCollectForAnOfflineGroupOnlyIfAMemberHasQos1() {
+        MqttWireClient first = connect("first");
+        first.call(packet(0x82, 1, (byte) 0, "$share/g/t", (byte) 0));
+        first.connection.drop();
+        connect("p").publish("t", QOS_1, "dropped");
+        broker.advance(Duration.ofSeconds(1));
+        assertThat(broker.counters().readyMessages()).isZero();
+        broker.crash();
+        connect("p").publish("t", QOS_1, "dropped after a restart");
+
+        MqttWireClient second = connect("second");
+        assertThat(second.subscribe("$share/g/t")).isEmpty();
+        second.connection.drop();
+        connect("p").publish("t", QOS_1, "kept");
+
+        assertThat(new MqttWireClient(broker).call(connectPacket("second"))).containsExactly("CONNACK 00", "t=kept");
+    }
 }
