@@ -120,7 +120,7 @@ final class RabbitMqBridgeTranslator {
 
     void shovel(SourceNode parameter) {
         SourceNode value = parameter.get("value");
-        value.refuse("src-exchange", "bind a queue to the exchange, and shovel that queue");
+        value.refuse("src-exchange", "set this shovel through the parameters API");
         for (String key : List.of("src-delete-after", "delete-after")) {
             if (!value.text(key, "never").equals("never")) {
                 throw value.get(key).unsupported("a link does not end by itself");
@@ -130,7 +130,8 @@ final class RabbitMqBridgeTranslator {
         SourceUri from = uris(value, "src-uri").getFirst();
         SourceUri to = uris(value, "dest-uri").getFirst();
         if (isLocal(from) == isLocal(to)) {
-            throw parameter.unsupported("a link needs this broker at one end and another broker at the other");
+            throw parameter.unsupported("a link needs this broker at one end and another broker at the other;"
+                    + " set this shovel through the parameters API");
         }
         String source = value.get("src-queue", "src-address").text();
         Optional<String> queue = value.find("dest-queue").map(SourceNode::text);
@@ -141,7 +142,8 @@ final class RabbitMqBridgeTranslator {
             link.options.put("forward", "always").put("max-hops", ImportedBridge.MAX_HOPS).put("remote-address",
                     queue.isPresent() ? remoteQueue(queue.get(), source) : remoteTarget(value));
         } else {
-            String local = queue.orElseThrow(() -> parameter.unsupported("a link can pull only into a queue"));
+            String local = queue.orElseThrow(() -> parameter
+                    .unsupported("a link can pull only into a queue; set this shovel through the parameters API"));
             link = link(parameter, ImportedBridge.FEDERATIONS, virtualHost(to), "src-uri");
             link.queues.included.add(literal(parameter, local));
             link.options.put("max-hops", ImportedBridge.MAX_HOPS)
@@ -189,6 +191,10 @@ final class RabbitMqBridgeTranslator {
             if (!link.queues.included.isEmpty()) {
                 value.find("queue").filter(queue -> !queue.text().isEmpty())
                         .ifPresent(queue -> link.options.put("remote-address", remoteQueue(queue.text(), "")));
+            }
+            if (!value.flag("trust-user-id", false)) {
+                node.approximated("messages keep their user_id, as with trust-user-id; to have it removed, set the"
+                        + " upstream through the parameters API");
             }
             SettingMapping.apply(UPSTREAM, value, link.options);
             link.addTo(config);

@@ -41,7 +41,7 @@ final class SourceDefaults {
             """;
 
     private static final String RABBITMQ = """
-            default_queue_type=classic default_queue_type=undefined add-forward-headers=false trust-user-id=false
+            default_queue_type=classic default_queue_type=undefined add-forward-headers=false
             dest-add-forward-headers=false dest-add-timestamp-header=false cluster_partition_handling=ignore
             collect_statistics_interval=5000 queue_leader_locator=client-local num_acceptors.tcp=10 log.console=false
             log.console.level=info log.file.level=info auth_backends.1=internal vm_memory_high_watermark.relative=0.6

@@ -121,6 +121,7 @@ class RabbitMqTranslatorTest extends ImportFixture {
                      protocol: amqp-0-9-1}
                 """);
         assertReported("d.json:9: unsupported: parameters[once]");
+        assertThat(report()).anyMatch(line -> line.contains("parameters[up]") && line.contains("user_id"));
     }
 
     @ParameterizedTest
@@ -201,7 +202,7 @@ class RabbitMqTranslatorTest extends ImportFixture {
                  "policies": [{"name": "p", "pattern": "^q", "definition": {"federation-upstream": "up"}}],
                  "parameters": [
                   {"component": "federation-upstream", "name": "up",
-                   "value": {"uri": "amqp://u:p@h", "exchange": "", "queue": "", "reconnect-delay": 5}},
+                   "value": {"uri": "amqp://u:p@h", "exchange": "", "queue": "", "reconnect-delay": 5, "trust-user-id": true}},
                   {"component": "shovel", "name": "a[1]", "value": {"src-uri": "amqp://", "dest-uri": "amqp://"}}]}
                 """, "rabbitmq.conf", "mqtt.vhost = /\ncluster_name = a\ndefault_queue_type = quorum\n");
 
