@@ -9,6 +9,7 @@ import io.sluicemq.server.SluiceMQ;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
@@ -123,5 +124,20 @@ class HttpProvisioningIT {
                 }
             }
         }
+    }
+
+    /** The Terraform provider compares what it reads with what it has written. */
+    @Test
+    void shouldReturnPermissionsAsTheyWereWritten() {
+        put("users/managed", "{'tags':'','password':''}");
+        for (String regex : List.of("", ".*", "^.*$", "^$", "^(orders|amq[.]gen).*", "^{username}-", "regex:a", "#")) {
+            put("permissions/shop/managed", "{'configure':'%1$s','write':'%1$s','read':'%1$s'}".formatted(regex));
+
+            var stored = admin.get("/api/permissions/shop/managed").json();
+
+            assertThat(List.of("configure", "write", "read")).map(field -> stored.path(field).asString())
+                    .containsOnly(regex);
+        }
+        admin.delete("/api/users/managed");
     }
 }

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.apache.qpid.jms.JmsConnectionFactory;
 import org.eclipse.paho.mqttv5.client.MqttAsyncClient;
 import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
 import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
@@ -72,7 +73,14 @@ class MqttContractTest {
     void shouldReceiveFromLongMqttTopics(ContractFixture fixture) throws Exception {
         String name = fixture.topic().name();
         ContractSession.Receiver receiver = fixture.session().consume(topic(name + ".*"));
-        try (RawMqttClient publisher = new RawMqttClient(fixture.port(), 5, ContractFixture.TIMEOUT)) {
+        // By default, Qpid JMS hides the properties whose names are not Java identifiers.
+        try (RawMqttClient publisher = new RawMqttClient(fixture.port(), 5, ContractFixture.TIMEOUT);
+                var lenient = fixture.client != ContractClient.QPID_JMS
+                        ? null
+                        : new JmsConnectionFactory(
+                                "amqp://127.0.0.1:" + fixture.port() + "?jms.validatePropertyNames=false")
+                                .createContext(ContractBroker.USER, ContractBroker.PASSWORD)) {
+            var second = lenient == null ? null : lenient.createConsumer(lenient.createTopic(name + ".*"));
             publisher.connect(name, true, "", null, ContractBroker.USER, ContractBroker.PASSWORD);
             for (String level : List.of("é".repeat(150), "x".repeat(0xFFFF - name.length() - 1))) {
                 publisher.publish(name + "/" + level, 2, 1, "0101", "text".getBytes(UTF_8));
@@ -80,10 +88,10 @@ class MqttContractTest {
                 ContractMessage received = receiver.receive();
                 receiver.settle();
                 assertThat(received.text()).isEqualTo("text");
-                if (fixture.client == ContractClient.QPID_JMS) {
-                    continue; // it lists only the properties whose names are Java identifiers
-                }
-                assertThat(received.properties().get("x-mqtt-topic")).withFailMessage("The topic changed")
+                Object topic = second == null
+                        ? received.properties().get("x-mqtt-topic")
+                        : second.receive(ContractFixture.TIMEOUT.toMillis()).getObjectProperty("x-mqtt-topic");
+                assertThat(topic).withFailMessage("The topic changed")
                         .hasToString(name + "/" + level);
             }
             publisher.disconnect();
