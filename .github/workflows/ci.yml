@@ -79,7 +79,7 @@ jobs:
           distribution: temurin
           java-version: "25"
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.stage == 'kubernetes'
+        if: matrix.stage == 'kubernetes' || matrix.stage == 'differential-wire'
       - run: .ci/run release --scale 4 --only ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: always()
