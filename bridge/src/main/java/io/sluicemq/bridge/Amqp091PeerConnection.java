@@ -17,9 +17,12 @@ import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.ArrayDeque;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.SequencedMap;
 import java.util.Set;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.Attach;
@@ -39,6 +42,8 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
     /** The senders whose next body is large. Only the first may have its body on the heap. */
     final ArrayDeque<Amqp091PeerSender> largeSenders = new ArrayDeque<>(0);
 
+    /** The receivers whose large body waits for disk space, with the reason. All later frames wait behind that body. */
+    final SequencedMap<Amqp091PeerReceiver, String> journalWaits = new LinkedHashMap<>(0);
     /** RabbitMQ reveals its own limit only when a message exceeds it. */
     long maxBodyBytes;
 
@@ -55,6 +60,14 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
         this.client = requireNonNull(peer.environment().amqp091());
         this.memory = client.memory(config.virtualHost());
         this.maxBodyBytes = client.maxBodyBytes(memory);
+    }
+
+    /** @param reason null ends the wait */
+    void setJournalWait(Amqp091PeerReceiver receiver, @Nullable String reason) {
+        if (!Objects.equals(reason, journalWaits.get(receiver))) {
+            journalWaits.compute(receiver, (_, _) -> reason);
+            links.forEach(Amqp091PeerLink::refreshState);
+        }
     }
 
     void open(BridgeUrl url) {

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
+import io.sluicemq.api.bridge.ShovelOptions;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
@@ -38,13 +39,21 @@ abstract class Amqp091PeerLink implements PeerLink, Amqp091LinkClient.ChannelLis
     final void open(Amqp091LinkClient.Channel opened) {
         channel = opened;
         if (address.queue() instanceof String queue) {
-            opened.checkQueue(queue);
+            if (peer.entry().shovel() instanceof ShovelOptions shovel && shovel.peerArguments() != null) {
+                opened.declareIfMissing(queue, shovel.peerArguments());
+            } else {
+                opened.checkQueue(queue);
+            }
         }
         then(this::onOpened);
     }
 
     final Amqp091LinkClient.Channel channel() {
         return requireNonNull(channel);
+    }
+
+    final void refreshState() {
+        handler.schedule();
     }
 
     final boolean isOpen() {

@@ -59,6 +59,10 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     private final RouteReceiver handler;
     private final Producer producer;
     private final OneShotTimer pause;
+    private final OneShotTimer retry;
+    private final RetryBackoff backoff;
+    /** The messages that a full queue has refused and those behind them, by tag. The prefetch bounds them. */
+    private final Map<Long, Transfer> postponed = new TreeMap<>();
     /** They wait while the journal has no capacity for a large body. */
     private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>(0);
     /** The tags to acknowledge. An acknowledgement acts as credit, so it follows the decision to cancel. */
@@ -68,7 +72,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     private BridgeOperations.@Nullable Watch interests;
     private @Nullable LargeMessage large;
     private boolean awaitsJournal;
-    private String journalFull = "";
+    private String refusal = "";
     private long lastTag;
     /** Null until a subscription is bound. */
     private @Nullable String queue;
@@ -85,6 +89,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
         this.handler = handler;
         this.producer = new LinkProducer();
         this.pause = new OneShotTimer(peer.loop());
+        this.retry = new OneShotTimer(peer.loop());
+        this.backoff = new RetryBackoff(peer.entry().maxRetryInterval(), peer.environment().jitterSeed());
     }
 
     @Override
@@ -147,7 +153,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
         int wanted = Math.max(0, handler.creditChange(0, messageBytes));
         boolean unsuitable =
                 holdsRefused || wanted >= 2 * prefetch || (prefetch > 1 && 2 * (wanted + storing) < prefetch);
-        if (handler.wantsMessages() ? unsuitable : prefetch > 0) {
+        if (handler.wantsMessages() ? unsuitable && refusal.isEmpty() : prefetch > 0) {
             replaceConsumer(handler.wantsMessages() ? Math.max(1, wanted) : 0);
         } else if (prefetch == 1 && wanted == 0 && stored.contains(lastTag)) {
             stored.stream().filter(tag -> tag != lastTag).forEach(channel()::acknowledge);
@@ -180,7 +186,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
 
     @Override
     public long remainingCredit() {
-        return changing || !journalFull.isEmpty() ? 0 : Math.max(0, prefetch - storing - stored.size());
+        return changing || !waitReason().isEmpty() ? 0 : Math.max(0, prefetch - storing - stored.size());
     }
 
     @Override
@@ -197,7 +203,11 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     public String blockedOn() {
         return producer.blockedReason() instanceof BlockedReason reason
                 ? ConnectionReport.blockedOn(reason)
-                : journalFull;
+                : waitReason();
+    }
+
+    private String waitReason() {
+        return connection.journalWaits.isEmpty() ? refusal : connection.journalWaits.firstEntry().getValue();
     }
 
     // ---- messages
@@ -256,7 +266,55 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
 
     private void publish(long tag, Message message) {
         messageBytes = Math.max(message.sizeBytes(), messageBytes - messageBytes / 8);
-        handler.onMessage(message, 0, settlement(tag));
+        Transfer transfer = new Transfer(tag, message);
+        if (postponed.isEmpty()) {
+            transfer.submit();
+        } else {
+            transfer.postpone(refusal);
+        }
+    }
+
+    /**
+     * A message until it is stored. A full local queue must not end the link: a quorum queue discards a message after
+     * 20 redeliveries, and an auto-delete queue is deleted with its consumer.
+     */
+    final class Transfer implements Consumer<@Nullable DeliveryState> {
+        private final long tag;
+        private final Message message;
+
+        private Transfer(long tag, Message message) {
+            this.tag = tag;
+            this.message = message;
+            message.retainBody();
+            connection.memory.acquire(message.memoryBytes());
+        }
+
+        private void submit() {
+            handler.onMessage(message.withBodyOf(message), 0, this); // publishing changes its argument
+        }
+
+        void postpone(String reason) {
+            refusal = reason;
+            postponed.put(tag, this);
+            if (!retry.isPending()) {
+                retry.start(backoff.nextNanos(), () -> takePostponed().forEach(Transfer::submit));
+            }
+        }
+
+        @Override
+        public void accept(@Nullable DeliveryState outcome) {
+            message.releaseBody();
+            connection.memory.release(message.memoryBytes());
+            backoff.reset();
+            refusal = postponed.isEmpty() ? "" : refusal;
+            settlement(tag).accept(outcome);
+        }
+    }
+
+    private List<Transfer> takePostponed() {
+        List<Transfer> all = List.copyOf(postponed.values());
+        postponed.clear();
+        return all;
     }
 
     private void append(byte[] piece) {
@@ -280,14 +338,13 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     @Override
     public void onWritable() {
         awaitsJournal = false;
-        journalFull = "";
+        connection.setJournalWait(this, null);
         processArrivals();
     }
 
     @Override
     public void onJournalFull(String reason) {
-        journalFull = reason;
-        handler.onCapacityChanged();
+        connection.setJournalWait(this, reason);
     }
 
     private Message decode(Content received, long bodyBytes) {
@@ -328,6 +385,9 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
         acknowledgeStored();
         arrivals.forEach(each -> each.release.run());
         arrivals.clear();
+        retry.cancel();
+        takePostponed().forEach(each -> each.accept(null));
+        connection.setJournalWait(this, null);
         if (large != null) {
             large.writer.abort();
         }

@@ -121,6 +121,7 @@ public final class BridgeEngine implements BridgeAdmin {
         return on(home, () -> {
             change = change.exceptionally(reportedToItsCaller -> null)
                     .thenCompose(done -> on(home, () -> stopOutdated(configs, running)))
+                    .thenCompose(done -> on(home, () -> retireOutdated(configs)))
                     .thenCompose(done -> on(home, () -> start(configs, running)));
             return change;
         });
@@ -135,6 +136,12 @@ public final class BridgeEngine implements BridgeAdmin {
             }
         });
         return allOf(steps);
+    }
+
+    private CompletableFuture<Void> retireOutdated(List<BridgeConfig> configs) {
+        return allOf(configured.values().stream()
+                .filter(dialer -> !stopped && dialer.config().shovel() != null && !configs.contains(dialer.config()))
+                .map(dialer -> on(dialer.loop(), () -> dialer.retire(configs))).toList());
     }
 
     private CompletableFuture<Void> start(List<BridgeConfig> configs, List<BridgeConfig> running) {

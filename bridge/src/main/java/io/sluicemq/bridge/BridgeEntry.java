@@ -4,6 +4,7 @@ import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.FederatedResources;
+import io.sluicemq.api.bridge.ShovelOptions;
 import io.sluicemq.api.topology.PublishDestination;
 import java.time.Duration;
 import java.util.Objects;
@@ -26,11 +27,11 @@ record BridgeEntry(
         @Nullable String addressTemplate,
         Duration maxRetryInterval,
         @Nullable Duration inDoubtTimeout,
-        boolean pullsAlways, @Nullable FederatedResources federated, String remoteUser) {
+        @Nullable ShovelOptions shovel, @Nullable FederatedResources federated, String remoteUser) {
 
     BridgeEntry(String name, String key, boolean configuredHere, BridgePolicy policy, @Nullable String addressTemplate,
             Duration maxRetryInterval, @Nullable Duration inDoubtTimeout) {
-        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, false, null, "");
+        this(name, key, configuredHere, policy, addressTemplate, maxRetryInterval, inDoubtTimeout, null, null, "");
     }
 
     static final String PLACEHOLDER = "{name}";
@@ -57,7 +58,7 @@ record BridgeEntry(
         }
         return new BridgeEntry(
                 config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
-                config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.pullsAlways(), config.federated(),
+                config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.shovel(), config.federated(),
                 Objects.requireNonNullElse(config.peer().user(), ""));
     }
 
@@ -135,6 +136,11 @@ record BridgeEntry(
     /** Returns whether the receiver attaches while it has demand, rather than the sender while its queue exists. */
     boolean onDemand() {
         return policy.mode() != BridgePolicy.Mode.BRIDGE_ALWAYS;
+    }
+
+    /** A shovel's own queue is filled only as fast as the other half of the shovel drains it. */
+    boolean pullsAlways() {
+        return shovel != null && !shovel.ownsQueue();
     }
 
     boolean pullsExcessCapacity() {

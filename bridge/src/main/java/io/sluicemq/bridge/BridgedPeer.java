@@ -14,6 +14,7 @@ import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.bridge.ShovelOptions;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.PublishDestination;
@@ -308,6 +309,12 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             if (entry.isShard()) {
                 partitions = new PartitionRoutes(this);
                 partitions.start();
+            } else if (entry.shovel() instanceof ShovelOptions shovel) {
+                BridgeQueueCreator.declare(session(), shovel, Callback.then(() -> {
+                    if (running) {
+                        watchQueues();
+                    }
+                }, error -> opened.close(Amqp10Error.of(error).toCondition())));
             } else {
                 watchQueues();
             }
@@ -423,6 +430,10 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             public void onRemoved(String queue) {
                 if (included.remove(queue)) {
                     events.accept(queue, null);
+                    if (running && entry.shovel() != null) { // the next connection declares the queue again
+                        connection().close(new ErrorCondition(AmqpError.RESOURCE_DELETED,
+                                "queue '" + queue + "' was deleted"));
+                    }
                 }
             }
         }));

@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.bridge.ShovelOptions;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
@@ -15,9 +16,11 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.protocol.amqp10.OutboundLogin;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -91,9 +94,28 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     CompletableFuture<Void> start() {
         sinceMillis = loop.currentTimeMillis();
         connect();
-        return entry.onDemand() && !entry.pullsAlways()
+        return entry.onDemand() && entry.shovel() == null
                 ? CompletableFuture.completedFuture(null)
                 : new BridgeQueueCreator(entry, loop).run(engine.environment().broker(), config.virtualHost(), user);
+    }
+
+    /** Cleans up after a stopped entry that the new configuration has changed or removed. */
+    CompletableFuture<Void> retire(List<BridgeConfig> configs) {
+        ShovelOptions next = configs.stream()
+                .filter(each -> each.name().equals(config.name()) && each.virtualHost().equals(config.virtualHost()))
+                .findFirst().map(BridgeConfig::shovel).orElse(null);
+        return new BridgeQueueCreator(entry, loop).retire(engine.environment().broker(), config.virtualHost(), user,
+                next);
+    }
+
+    private boolean isLocal() {
+        return config.peer().urls().isEmpty();
+    }
+
+    private String address() {
+        return isLocal()
+                ? "amqp:///" + PercentEncoding.encode(Objects.requireNonNull(config.peer().virtualHost()))
+                : url().toString();
     }
 
     private BridgeUrl url() {
@@ -107,7 +129,13 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private void connect() {
         if (config.peer().amqp091()) {
             hostname = hostnameFor(PeerDialect.RABBITMQ);
-            peer = new BridgedPeer(engine, entry, loop, url().toString(), user, this);
+            peer = new BridgedPeer(engine, entry, loop, address(), user, this);
+            if (isLocal()) {
+                LocalPeerConnection local = new LocalPeerConnection(peer, config, user);
+                abort = () -> local.close(null);
+                local.open();
+                return;
+            }
             Amqp091PeerConnection connection = new Amqp091PeerConnection(peer, config, user);
             abort = () -> connection.close(null);
             connection.open(url());
@@ -145,7 +173,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             timer.start(STABLE_NANOS, () -> {
                 logged.clear();
                 backoff.reset();
-                LogEvent.PEER_CONNECTED.log(LOG, "Connected {} to {}", entry.label(), url());
+                LogEvent.PEER_CONNECTED.log(LOG, "Connected {} to {}", entry.label(), address());
             });
         }
         return open;
@@ -178,12 +206,12 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             return;
         }
         state = refused ? BridgeState.REFUSED : BridgeState.CONNECTING;
-        reason = config.peer().urls().size() == 1 ? cause : url() + ": " + cause;
-        blocks.update(state, List.of(url() + ": " + cause));
+        reason = config.peer().urls().size() <= 1 ? cause : url() + ": " + cause;
+        blocks.update(state, List.of(address() + ": " + cause));
         if (logged.size() < MAX_LOGGED_REASONS && logged.add(reason)) {
-            LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), url(), cause);
+            LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), address(), cause);
         }
-        urlIndex = (urlIndex + 1) % config.peer().urls().size();
+        urlIndex = (urlIndex + 1) % Math.max(1, config.peer().urls().size());
         if (cause.startsWith(OutboundLogin.FAILURE_PREFIX)) {
             engine.withLoginRetries(limiter -> {
                 long minNanos = limiter.onFailure(entry.name());
@@ -204,7 +232,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     public BridgeStatus status(@Nullable String outgoingQueue) {
         BridgeStatus live = open && peer != null ? peer.status(outgoingQueue) : null;
         return new BridgeStatus(
-                entry.name(), entry.policy().mode(), config.virtualHost(), true, url().toString(),
+                entry.name(), entry.policy().mode(), config.virtualHost(), true, address(),
                 live != null ? live.state() : state, live != null ? live.sinceMillis() : sinceMillis,
                 live != null ? "" : reason, sent + (live != null ? live.sent() : 0),
                 received + (live != null ? live.received() : 0), live != null ? live.links() : List.of());

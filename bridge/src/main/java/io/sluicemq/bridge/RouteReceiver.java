@@ -264,11 +264,17 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         }
         if (!route.hasDemand()) {
             linger.start(LINGER_NANOS, this::stop);
-        } else if (requireNonNull(route.demand()).sources().equals(sources)) {
+        } else if (requireNonNull(route.demand()).sources().equals(sources) || staysUnfiltered()) {
             linger.cancel();
         } else {
             stop();
         }
+    }
+
+    /** Another product knows only the selector. Attaching again would let it delete an auto-delete queue. */
+    private boolean staysUnfiltered() {
+        return peer.isForeign() && selector == null
+                && !requireNonNull(route.demand()).sources().stream().allMatch(DemandSource::hasSelector);
     }
 
     private void updateCredit() {
@@ -478,6 +484,10 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 }
             } else if (failure instanceof BrokerError.InvalidArgument invalid && !refusing && !isEnded()) {
                 onInvalidMessage(new ErrorCondition(AmqpError.INVALID_FIELD, invalid.reason()), settlement);
+                return;
+            } else if (settlement instanceof Amqp091PeerReceiver.Transfer transfer && !isStopping() && !isEnded()
+                    && (failure instanceof BrokerError.AddressFull || failure instanceof BrokerError.LimitReached)) {
+                transfer.postpone(Amqp10Error.of(failure).description());
                 return;
             } else if (!isEnded()) {
                 refusing = true;

@@ -194,7 +194,10 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     private void subscribe() {
         LinkProperties request = new LinkProperties(purpose == Purpose.PULL ? remote().getProperties() : null);
-        List<DemandSource> sources = DemandCodec.decode(request.list(LinkProperties.SOURCES), peer.node());
+        // A shovel counts as a local consumer, for which a federation pulls.
+        List<DemandSource> sources = peer.entry().shovel() != null
+                ? List.of(DemandSource.LOCAL)
+                : DemandCodec.decode(request.list(LinkProperties.SOURCES), peer.node());
         MessageFilter filter;
         try {
             filter = DemandCodec.filter(sources, peer::compileSelector);
@@ -318,6 +321,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             if (remoteState == BridgeState.NO_CREDIT && peer.entry().isShard()) {
                 peer.engine().shards().onTargetFull(peer.session().virtualHost(), route.queue());
             }
+        } else if (link instanceof LocalPeerSender local && local.blockedOn() instanceof String reason) {
+            route.setState(BridgeState.NO_CREDIT, List.of("the link is blocked: " + reason));
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
             route.setState(BridgeState.NO_CREDIT, List.of("the peer grants no credit"));
         } else {
@@ -452,7 +457,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     @Override
     public void onExcludedByPath() {
         // A link on demand takes such messages as soon as no local consumer does.
-        if (purpose == Purpose.PUSH && flowingReasons.isEmpty()) {
+        if (purpose == Purpose.PUSH && !hasDemand && flowingReasons.isEmpty()) {
             flowingReasons = List.of("skips messages that came from the peer or have reached max-hops ("
                     + peer.entry().policy().maxHops() + "); they stay in the queue");
             schedule();

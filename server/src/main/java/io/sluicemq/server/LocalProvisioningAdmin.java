@@ -102,7 +102,7 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
     @Override
     public LinkParameter revealToAuthor(AdminCaller caller, LinkParameter listed) {
         return settings.stored().linkParameters().stream()
-                .filter(each -> each.hasNameOf(listed) && caller.user().name().equals(each.author()))
+                .filter(each -> each.hasNameOf(listed) && caller.user().id().equals(each.author()))
                 .findFirst().orElse(listed);
     }
 

@@ -562,7 +562,8 @@ final class SharedSettings {
             LinkParameter parameter = stored.linkParameters().stream().filter(given::hasNameOf).findFirst()
                     .map(given::withPasswordsOf).orElse(given);
             requireVirtualHost(stored, parameter.virtualHost());
-            LinkParameterMapper.map(parameter, VirtualHostPolicies.NONE);
+            LinkParameterMapper.map(parameter, VirtualHostPolicies.NONE)
+                    .forEach(link -> requireVirtualHost(stored, link.virtualHost()));
             stored.linkParameters().removeIf(parameter::hasNameOf);
             if (stored.linkParameters().size() >= MAX_LINK_PARAMETERS) {
                 throw new IllegalStateException(
@@ -591,8 +592,9 @@ final class SharedSettings {
         State now = state;
         return now.stored().linkParameters().stream()
                 .filter(each -> now.effective().virtualHosts().contains(each.virtualHost()))
-                .map(each -> LinkParameterMapper.map(each,
-                        now.effective().addressSettings().policiesOf(each.virtualHost())))
+                .flatMap(each -> LinkParameterMapper.map(each,
+                        now.effective().addressSettings().policiesOf(each.virtualHost())).stream())
+                .filter(link -> now.effective().virtualHosts().contains(link.virtualHost()))
                 .toList();
     }
 

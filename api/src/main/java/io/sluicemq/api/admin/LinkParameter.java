@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param component one of {@link #COMPONENTS}
  * @param value the settings by key; its URIs can contain passwords
- * @param author the user who supplied all the passwords, and who may therefore read them; or null
+ * @param author the ID of the user who supplied all the passwords, and who may therefore read them; or null
  */
 public record LinkParameter(String virtualHost, String component, String name, Map<String, @Nullable Object> value,
         @Nullable String author) {
@@ -19,6 +19,9 @@ public record LinkParameter(String virtualHost, String component, String name, M
     public static final String SHOVEL = "shovel";
     public static final String UPSTREAM = "federation-upstream";
     public static final List<String> COMPONENTS = List.of(SHOVEL, UPSTREAM);
+
+    /** Ends the name of the link that pulls for a shovel with two links. */
+    public static final String SOURCE_SUFFIX = "/source";
 
     /** Stands for a password in a URI that the broker shows. */
     public static final String HIDDEN_PASSWORD = "****";
@@ -49,7 +52,7 @@ public record LinkParameter(String virtualHost, String component, String name, M
 
     /** Returns the start of the names of the links that run a component's parameters in a virtual host. */
     public static String linkPrefix(String component, String virtualHost) {
-        return component + ":" + virtualHost.replace(" ", "%20") + ":";
+        return component + ":" + virtualHost.replace("%", "%25").replace(" ", "%20") + ":";
     }
 
     /** Whether one of the two parameters replaces the other. */

@@ -6,6 +6,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Share;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The AMQP 0-9-1 client of bridges and federations. No method blocks. The requests of a channel run in order, and every
@@ -92,6 +93,9 @@ public interface Amqp091LinkClient {
 
         /** Fails the channel if the queue does not exist. */
         void checkQueue(String queue);
+
+        /** Declares a durable queue on the peer, unless a queue with that name and any settings exists. */
+        void declareIfMissing(String queue, Map<String, @Nullable Object> arguments);
 
         /** Declares a durable queue on the peer. */
         void declareQueue(String queue, Map<String, Object> arguments);

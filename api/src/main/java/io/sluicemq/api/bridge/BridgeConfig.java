@@ -9,16 +9,16 @@ import org.jspecify.annotations.Nullable;
  * @param name unique across both lists
  * @param virtualHost the local virtual host
  * @param inDoubtTimeout how long messages may stay in doubt before they are released; null for no limit
- * @param pullsAlways whether a federation pulls even without local consumers, as a shovel does
+ * @param shovel null unless the entry runs a shovel
  * @param federated restricts the policy's queues, and adds exchanges; null except for a federation upstream
  */
 public record BridgeConfig(
         String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
         @Nullable Duration inDoubtTimeout,
-        boolean pullsAlways, @Nullable FederatedResources federated) {
+        @Nullable ShovelOptions shovel, @Nullable FederatedResources federated) {
 
     public BridgeConfig(String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
             @Nullable Duration inDoubtTimeout) {
-        this(name, virtualHost, peer, policy, inDoubtTimeout, false, null);
+        this(name, virtualHost, peer, policy, inDoubtTimeout, null, null);
     }
 }

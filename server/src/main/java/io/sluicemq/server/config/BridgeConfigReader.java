@@ -150,7 +150,7 @@ public final class BridgeConfigReader {
                 entry.find(BridgeConfigKeys.REMOTE_VIRTUAL_HOST).orElse(null),
                 address,
                 entry.get(BridgeConfigKeys.MAX_RETRY_INTERVAL),
-                isAmqp091());
+                isAmqp091(), BridgePeerConfig.Timeouts.DEFAULT);
     }
 
     private @Nullable String password() {

@@ -8,6 +8,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.Return;
+import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.ContentHeaderPropertyWriter;
 import io.sluicemq.api.bridge.Amqp091LinkClient;
 import io.sluicemq.api.bridge.Amqp091LinkClient.ChannelListener;
@@ -101,6 +102,24 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
     @Override
     public void checkQueue(String queue) {
         submit(() -> channel().queueDeclarePassive(queue));
+    }
+
+    @Override
+    public void declareIfMissing(String queue, Map<String, @Nullable Object> arguments) {
+        submit(() -> {
+            Channel probe = openChannel(channel().getConnection()); // a missing queue closes the channel
+            try {
+                probe.queueDeclarePassive(queue);
+                probe.abort();
+            } catch (IOException e) {
+                if (!(e.getCause() instanceof ShutdownSignalException signal
+                        && signal.getReason() instanceof AMQP.Channel.Close close
+                        && close.getReplyCode() == AMQP.NOT_FOUND)) {
+                    throw e;
+                }
+                channel().queueDeclare(queue, true, false, false, arguments);
+            }
+        });
     }
 
     private static Channel openChannel(Connection client) throws IOException {

@@ -81,7 +81,9 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
         THREADS.newThread(() -> {
             try {
                 ConnectionFactory factory = factory(url);
-                factory.setConnectionTimeout(timeoutMillis);
+                int connectMillis = peer.timeouts().connectMillis();
+                factory.setConnectionTimeout(connectMillis == 0 ? timeoutMillis : connectMillis);
+                factory.setRequestedHeartbeat(peer.timeouts().heartbeatSeconds());
                 factory.setHandshakeTimeout(timeoutMillis);
                 factory.setRequestedFrameMax(READ_AHEAD_BYTES);
                 factory.setMaxInboundMessageBodySize(READ_AHEAD_BYTES); // also limits a frame

@@ -60,7 +60,7 @@ public record LinkParameterHttpRoutes(ServerAdmin server, String component) {
     private ApiResponse put(ApiRequest call) {
         boolean exists = find(call).isPresent();
         var parameter = new LinkParameter(call.path("vhost"), component, call.path("name"), call.arguments("value"),
-                call.actor().user().name());
+                call.actor().user().id());
         ApiException.run(() -> server.provisioning().define(call.actor(),
                 new ProvisioningAdmin.SettingDefinitions(Map.of(), Map.of(), Map.of(), List.of(), List.of(parameter))));
         return ApiResponse.of(exists ? 204 : 201);

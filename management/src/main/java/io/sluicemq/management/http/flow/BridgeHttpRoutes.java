@@ -21,7 +21,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -67,14 +69,19 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         String summary = "The state of the links of each " + component + " parameter";
         return List.of(
                 HttpRoute.get(path, AdminRole.MONITOR, summary,
-                        call -> status(call, BridgeRow.visible(call, server), component)).paged(),
+                        call -> status(call, call::canAccess, component)).paged(),
                 HttpRoute.get(path + "/{vhost}", AdminRole.MONITOR, summary + " in a virtual host",
-                        call -> status(call, ofHost(call), component)).paged());
+                        call -> status(call, call.existingVirtualHost()::equals, component)).paged());
     }
 
-    private static ApiResponse status(ApiRequest call, Stream<BridgeRow> rows, String component) {
-        return LISTING.respond(call, rows.filter(row -> row.runs(component)).toList(),
-                row -> row.toRabbitMqJson(component));
+    private ApiResponse status(ApiRequest call, Predicate<String> hosts, String component) {
+        Stream<BridgeRow> rows =
+                BridgeRow.visible(call, server).filter(row -> row.runs(component) && hosts.test(row.parameterHost()));
+        if (component.equals(LinkParameter.SHOVEL)) {
+            rows = rows.collect(Collectors.toMap(BridgeRow::parameterId, row -> row,
+                    (first, second) -> first.hasFailed() ? first : second, TreeMap::new)).values().stream();
+        }
+        return LISTING.respond(call, rows.toList(), row -> row.toRabbitMqJson(component));
     }
 
     private ApiResponse page(ApiRequest call, Stream<BridgeRow> rows) {

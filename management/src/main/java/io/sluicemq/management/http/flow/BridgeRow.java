@@ -15,6 +15,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -94,18 +95,32 @@ record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
 
     /** Returns whether a parameter of the component has created this link. An idle upstream has no link. */
     boolean runs(String component) {
-        return entry.configuredHere() && name().startsWith(LinkParameter.linkPrefix(component, virtualHost()))
+        return entry.configuredHere() && name().matches(component + ":.*:[^:]*")
                 && (!queue().isEmpty() || isBlocked() || component.equals(LinkParameter.SHOVEL));
+    }
+
+    /** Returns the virtual host of the parameter, whose link can run in another one. */
+    String parameterHost() {
+        String host = name().substring(name().indexOf(':') + 1, name().lastIndexOf(':'));
+        return Objects.requireNonNullElse(PercentEncoding.decode(host), host);
+    }
+
+    /** Returns a name that both links of a shovel share. */
+    String parameterId() {
+        return name().replaceFirst(LinkParameter.SOURCE_SUFFIX + "$", "");
+    }
+
+    boolean hasFailed() {
+        return link.state() == BridgeState.REFUSED || entry.state() != BridgeState.FLOWING;
     }
 
     /** Returns the status in the form of RabbitMQ's shovel or federation plugin. */
     ObjectNode toRabbitMqJson(String component) {
-        String parameter =
-                PercentEncoding.decode(name().substring(LinkParameter.linkPrefix(component, virtualHost()).length()));
-        boolean failed = link.state() == BridgeState.REFUSED || entry.state() != BridgeState.FLOWING;
+        String parameter = PercentEncoding.decode(parameterId().substring(name().lastIndexOf(':') + 1));
+        boolean failed = hasFailed();
         String state = link.state() == BridgeState.CONNECTING ? "starting" : "running";
         String reason = String.join("; ", link.reasons());
-        ObjectNode json = ApiJson.object().put("vhost", virtualHost())
+        ObjectNode json = ApiJson.object().put("vhost", parameterHost())
                 .put("timestamp", TIMESTAMP.format(Instant.ofEpochMilli(link.sinceMillis())));
         if (component.equals(LinkParameter.SHOVEL)) {
             json.put("name", parameter).put("type", "dynamic").put("state", failed ? "terminated" : state)

@@ -8,6 +8,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -205,5 +206,24 @@ class Amqp091LinkTest extends LinkedBrokers {
         node.broker.stop();
         eventually(() -> assertThat(old.channel.basicGet("q", true)).isNotNull()
                 .matches(got -> got.getBody().length == 1 << 20));
+    }
+
+    @Test
+    void shouldKeepAnAutoDeleteSourceWhileTheLocalQueueRejectsMessages() throws Exception {
+        Node old = start("old", "");
+        Node node = start("new", "address-settings: [{match: a, max-size-messages: 10, address-full-policy: fail}]\n"
+                + link("federations", old.port(), "queues: [a, b], consumer-window-size: 1MiB")).declare("a");
+        node.channel.queueDeclare("b", true, false, false, Map.of("x-max-length", 10, "x-overflow", "reject-publish"));
+        for (String queue : List.of("a", "b")) {
+            old.channel.queueDeclare(queue, true, false, true, null);
+            old.publish(queue, 0, 29);
+            old.channel.basicPublish("", queue, null, Arrays.copyOf(Node.body(29), 200_000));
+            node.consume(queue, 1, false).awaitInOrder(1);
+            node.awaitLink(queue, BridgeState.NO_CREDIT, "'" + queue + "'");
+
+            Subscriber fast = node.consume(queue, 100, true);
+
+            eventually(() -> assertThat(fast.received()).containsExactlyInAnyOrderElementsOf(range(30).subList(1, 30)));
+        }
     }
 }

@@ -4,11 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeStatus;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
@@ -59,8 +62,9 @@ class LinkParametersTest extends LinkedBrokers {
                  'src-protocol': 'amqp091', 'dest-protocol': 'amqp091', 'reconnect-delay': 1, 'src-delete-after': 'never'}}""";
         call(first, "PUT", "parameters/shovel/%2F/in", shovel.formatted(uri, "from", "amqp://", "in"), 201);
         call(first, "PUT", "parameters/shovel/%2F/out", shovel.formatted("amqp://", "out", uri, "to"), 201);
-        assertThat(call(first, "PUT", "parameters/shovel/%2F/bad", shovel.formatted(uri, "a", uri, "b"), 400))
-                .contains("without a host").doesNotContain("guest");
+        assertThat(call(first, "PUT", "parameters/shovel/%2F/bad",
+                shovel.formatted(uri + "?password=guest", "a", uri, "b"), 400))
+                .contains("only the options").doesNotContain("guest");
         String hidden = uri.replace(":guest@", ":****@");
         call(first, "PUT", "parameters/shovel/%2F/in", shovel.formatted(hidden, "from", "amqp://", "in"), 204);
         assertThat(call(first, "PUT", "parameters/shovel/%2F/in",
@@ -87,13 +91,99 @@ class LinkParametersTest extends LinkedBrokers {
         assertThat(node.broker.links()).extracting(BridgeStatus::name).containsExactly("shovel:/:out");
     }
 
+    /** Each of the four kinds of source feeds each of the four kinds of destination. */
+    @Test
+    void shouldShovelBetweenAnyTwoEnds() throws Exception {
+        Node other = start("other", "");
+        Node node = start("a", HTTP);
+        String remote = "amqp://127.0.0.1:" + other.port() + "?heartbeat=30&connection_timeout=60000";
+        List<Subscriber> subscribers = new ArrayList<>();
+        for (int i = 0; i < 16; i++) {
+            Node target = (i & 4) == 0 ? node : other;
+            target.declare("to" + i).channel.queueBind("to" + i, "amq.direct", "to" + i);
+            subscribers.add(target.consume("to" + i, 10, true));
+            call(node, "PUT", "parameters/shovel/%2F/s" + i, "{'value': {%s, %s}}".formatted(
+                    end("src", (i & 1) == 0 ? "amqp://" : remote, (i & 2) == 0, "from" + i),
+                    end("dest", (i & 4) == 0 ? "amqp://" : remote, (i & 8) == 0, "to" + i)), 201);
+        }
+        eventually(() -> assertThat(node.broker.links())
+                .allMatch(entry -> entry.links().stream().anyMatch(link -> link.credit() > 0)));
+
+        for (int i = 0; i < 16; i++) {
+            for (int number = 0; number < 20; number++) {
+                ((i & 1) == 0 ? node : other).channel.basicPublish((i & 2) == 0 ? "" : "amq.direct", "from" + i,
+                        MessageProperties.PERSISTENT_BASIC,
+                        Arrays.copyOf(Node.body(number), number == 3 ? 200_000 : 4));
+            }
+        }
+
+        subscribers.forEach(each -> each.awaitInOrder(20));
+        assertThat(call(node, "GET", "shovels/%2F", "", 200).split("running", -1)).hasSize(16 + 1);
+        eventually(() -> assertThat(node.broker.links()).flatMap(BridgeStatus::links)
+                .allMatch(link -> link.unsettled() == 0));
+        for (int i : List.of(2, 5)) {
+            String own = node.broker.links().stream().filter(entry -> entry.name().endsWith(":s" + i)).findFirst()
+                    .orElseThrow().links().getFirst().queue();
+            call(node, "DELETE", "parameters/shovel/%2F/s" + i, "", 204);
+            call(node, "GET", "queues/%2F/" + own, "", 404);
+        }
+    }
+
+    private static String end(String end, String uri, boolean queue, String name) {
+        return ("'@-uri': '%s', " + (queue ? "'@-queue'" : "'@-exchange': 'amq.direct', '@-exchange-key'") + ": '%s'")
+                .replace("@", end).formatted(uri, name);
+    }
+
+    @Test
+    void shouldShovelThroughAnotherVirtualHostIntoAFullQueueAcrossARestart() throws Exception {
+        String yaml = HTTP + "address-settings: [{match: full, max-size-messages: 2, address-full-policy: block}]";
+        Node first = start("a", yaml);
+        call(first, "PUT", "vhosts/shop", "{}", 201);
+        call(first, "PUT", "parameters/shovel/shop/in", """
+                {'value': {'src-uri': 'amqp://', 'src-queue': 'q', 'dest-uri': 'amqp:///shop', 'dest-queue': 'middle',
+                 'dest-queue-args': {'x-queue-type': 'quorum'}}}""", 201);
+        eventually(() -> assertThat(call(first, "GET", "queues/shop/middle", "", 200)).contains("quorum"));
+        call(first, "PUT", "parameters/shovel/shop/out", """
+                {'value': {'src-uri': 'amqp:///shop', 'src-queue': 'middle', 'dest-uri': 'amqp://', 'dest-queue': 'full'}}
+                """, 201);
+        first.publish("q", 0, 19);
+        first.channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, Arrays.copyOf(Node.body(19), 200_000));
+        eventually(() -> assertThat(first.status().sent()).isEqualTo(20));
+        eventually(() -> assertThat(first.broker.links().toString()).contains("NO_CREDIT", "full"));
+        assertThat(call(first, "GET", "shovels/shop", "", 200)).contains("\"in\"", "\"out\"");
+        first.broker.stop();
+
+        Node node = start("a", yaml);
+        Subscriber subscriber = node.consume("full", 1, true);
+
+        eventually(() -> assertThat(subscriber.received()).containsAll(range(20)));
+        call(node, "DELETE", "queues/shop/middle", "", 204);
+        eventually(() -> call(node, "GET", "queues/shop/middle", "", 200));
+    }
+
+    @Test
+    void shouldLeaveTheMessagesAtTheSourceWhileTheDestinationIsFull() throws Exception {
+        Node other = start("other", "address-settings: [{match: to, max-size-messages: 2, address-full-policy: block}]")
+                .declare("from", "to");
+        other.publish("from", 0, 500);
+        Node node = start("a", HTTP);
+        String uri = "amqp://127.0.0.1:" + other.port();
+        call(node, "PUT", "parameters/shovel/%2F/s", "{'value': {%s, %s, 'src-prefetch-count': 10}}"
+                .formatted(end("src", uri, true, "from"), end("dest", uri, true, "to")), 201);
+
+        other.awaitReady("to", 2);
+        eventually(() -> assertThat(node.broker.links().toString()).contains("NO_CAPACITY"));
+
+        assertThat(other.channel.messageCount("from")).isGreaterThan(400);
+    }
+
     @Test
     void shouldFederateWhatAPolicySelects() throws Exception {
         Node other = start("other", "").declare("jobs", "local");
         Node node = start("a", HTTP);
         call(node, "PUT", "parameters/federation-upstream/%2F/up", """
                 {'component': 'federation-upstream', 'vhost': '/', 'name': 'up', 'value': {'uri': ['amqp://127.0.0.1:%d'],
-                 'expires': 3600000, 'message-ttl': 0, 'max-hops': 1, 'trust-user-id': false, 'exchange': '', 'queue': ''}}
+                 'expires': 2592000000, 'message-ttl': 0, 'max-hops': 1, 'trust-user-id': false, 'exchange': '', 'queue': ''}}
                 """.formatted(other.port()), 201);
         call(node, "PUT", "policies/%2F/p", "{'pattern': '^(jobs|amq)', 'definition': {'federation-upstream': 'up'}}",
                 201);
