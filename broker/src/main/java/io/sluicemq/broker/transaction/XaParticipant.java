@@ -172,6 +172,7 @@ final class XaParticipant {
             case BrokerError.Overloaded overloaded -> overloaded.reason();
             case BrokerError.Unavailable unavailable -> unavailable.reason();
             case BrokerError.InvalidArgument invalid -> invalid.reason();
+            case BrokerError.NotFound deleted -> "queue '" + deleted.name() + "' was deleted";
             default -> error.toString();
         };
     }
