@@ -1,5 +1,6 @@
 package io.sluicemq.interop.rabbitmq;
 
+import java.util.UUID;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
@@ -27,8 +28,10 @@ class ChannelPrefetchTest {
 
     private Channel worker(InteropFixture lab, String product, int prefetch, int priority, String... queues)
             throws Exception {
-        Channel channel =
-                lab.connect(factory -> factory.setClientProperties(Map.of("product", product))).createChannel();
+        Map<String, Object> properties = product.equals("oslo")
+                ? Map.of("product", "py-amqp", "connection_name", "nova-conductor:7:" + UUID.randomUUID())
+                : Map.of("product", product);
+        Channel channel = lab.connect(factory -> factory.setClientProperties(properties)).createChannel();
         channel.basicQos(prefetch, product.equals("global"));
         for (String queue : queues) {
             channel.basicConsume(queue, false, Map.of("x-priority", priority),
@@ -76,6 +79,17 @@ class ChannelPrefetchTest {
         for (String queue : queues) {
             lab.sendNumbers(queue, 1, 3);
             assertThat(List.of(next().worker, next().worker, next().worker)).doesNotHaveDuplicates();
+        }
+    }
+
+    @Test
+    void shouldLimitEachConsumerOfOsloMessagingSeparately(InteropFixture lab) throws Exception {
+        String[] queues = {lab.queue(), lab.queue()};
+        worker(lab, "oslo", 1, 0, queues);
+        for (String queue : queues) {
+            lab.sendNumbers(queue, 1, 2);
+            next();
+            assertThat(lab.drain(queue)).containsExactly("2");
         }
     }
 
