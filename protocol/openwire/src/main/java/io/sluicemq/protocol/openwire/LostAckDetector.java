@@ -14,13 +14,15 @@ final class LostAckDetector {
 
     private static final int MAX_BRANCHES = 256;
 
-    /** The branches that may have been replayed, and have neither a send nor an acknowledgement. */
-    private final Set<XaId> empty = new HashSet<>(0);
+    /** The branches that may have been replayed, and have no acknowledgement. */
+    private final Set<XaId> suspect = new HashSet<>(0);
 
     private boolean restoredConnectionConsumer;
 
     /** A replay has no acknowledgements, so the first one shows that it is over. */
     private boolean acknowledged;
+
+    private boolean replayEnded;
 
     /** The client restores its consumers before its branches. */
     void onConnectionConsumerRestored() {
@@ -30,25 +32,33 @@ final class LostAckDetector {
     /** Returns false if the branch cannot be tracked, and must be rolled back. */
     boolean onBegin(XaId xid) {
         if (restoredConnectionConsumer && !acknowledged) {
-            if (empty.size() == MAX_BRANCHES) {
+            if (suspect.size() == MAX_BRANCHES) {
                 return false;
             }
-            empty.add(xid);
+            suspect.add(xid);
         }
         return true;
     }
 
+    /** The client completes a branch that first ended on this connection only after its replay. */
+    void onNewBranchCompleting() {
+        replayEnded = true;
+    }
+
+    /** The acknowledgement follows the sends of its branch, so it cannot have been lost before a new send. */
     void onSend(XaId xid) {
-        empty.remove(xid);
+        if (replayEnded) {
+            suspect.remove(xid);
+        }
     }
 
     void onAcknowledgement(XaId xid) {
         acknowledged = true;
-        empty.remove(xid);
+        suspect.remove(xid);
     }
 
     /** Returns false if the branch must be rolled back. */
     boolean onEnd(XaId xid) {
-        return !empty.remove(xid);
+        return !suspect.remove(xid);
     }
 }

@@ -175,6 +175,9 @@ final class OpenWireTransactions {
 
     private void processXa(CommandEnvelope request, TransactionStep step, XaId xid) {
         Consumer<XaResult> respond = actual -> {
+            if (step != TransactionStep.BEGIN && step != TransactionStep.END && !replayed.contains(xid)) {
+                lostAcks.onNewBranchCompleting();
+            }
             XaResult result = hasTakenEffect(xid, step, actual.code()) ? XaResult.OK : actual;
             if (result.isOk() && step == TransactionStep.PREPARE) {
                 connection.send(OpenWireFrames.integerResponse(request.id(), result.code().value()));

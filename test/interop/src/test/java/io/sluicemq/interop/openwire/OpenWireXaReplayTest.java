@@ -1,5 +1,6 @@
 package io.sluicemq.interop.openwire;
 
+import org.junit.jupiter.params.provider.CsvSource;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.expect;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.inBackground;
@@ -169,25 +170,16 @@ class OpenWireXaReplayTest {
 
     /** A resource adapter receives in this way. The client then does not notice that the acknowledgement is lost. */
     @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void shouldRollBackTheBranchOfAConnectionConsumerWhoseAcknowledgementWasLost(boolean restart) throws Exception {
-        Semaphore dispatched = new Semaphore(0);
-        session.setMessageListener(_ -> {});
-        connection.createConnectionConsumer(IN, null, () -> new ServerSession() {
-            @Override
-            public Session getSession() {
-                return session;
-            }
-
-            @Override
-            public void start() {
-                dispatched.release();
-            }
-        }, 1);
+    @CsvSource({"false, false", "true, false", "false, true", "true, true"})
+    void shouldRollBackTheBranchOfAConnectionConsumerWhoseAcknowledgementWasLost(boolean restart, boolean sends) throws Exception {
+        Semaphore dispatched = createConnectionConsumer();
         try (Connection direct = direct()) {
             send(session(direct), IN, "request");
         }
         Xid xid = runInBranch(dispatched);
+        if (sends) {
+            send(session, OUT, "result");
+        }
         resource.recover(XAResource.TMSTARTRSCAN); // a round trip, after which no request is in flight
         proxy.stall(true, false);
         Future<?> ended = inBackground(() -> {
@@ -205,6 +197,39 @@ class OpenWireXaReplayTest {
         resource.end(retry, XAResource.TMSUCCESS);
         resource.commit(retry, true);
         assertProcessedOnce();
+    }
+
+    @Test
+    void shouldCommitTheRetryOfASenderBesideAnIdleConnectionConsumer() throws Exception {
+        createConnectionConsumer();
+        Xid xid = begin();
+        send(session, OUT, "result");
+        resource.recover(XAResource.TMSTARTRSCAN); // a round trip, after which no request is in flight
+        reconnect(false);
+        resource.end(xid, XAResource.TMSUCCESS);
+
+        assertThatThrownBy(() -> resource.prepare(xid))
+                .hasFieldOrPropertyWithValue("errorCode", XAException.XA_RBROLLBACK);
+        resource.commit(sendInBranch(), true);
+        assertProcessedOnce();
+    }
+
+    /** Returns a semaphore that gains a permit for each message that the session can run. */
+    private Semaphore createConnectionConsumer() throws JMSException {
+        Semaphore dispatched = new Semaphore(0);
+        session.setMessageListener(_ -> {});
+        connection.createConnectionConsumer(IN, null, () -> new ServerSession() {
+            @Override
+            public Session getSession() {
+                return session;
+            }
+
+            @Override
+            public void start() {
+                dispatched.release();
+            }
+        }, 1);
+        return dispatched;
     }
 
     private Xid runInBranch(Semaphore dispatched) throws Exception {
