@@ -82,8 +82,9 @@ class Oslo(WorkerScenario):
         for name in [*WORKERS, self.client]:
             self.environment.start(name, [sys.executable, HERE / "workers/oslo_worker.py", *self.options], PYTHONPATH=packages)
 
-    def before_kill(self):
+    def before_kill(self, tasks):
         # The default queues are not durable. A server acknowledges a task when one of its 64 threads starts it.
+        self.await_events("started", tasks)
         self.await_depth(self.queue, 0)
 
 
@@ -96,7 +97,7 @@ class OsloStreams(Oslo):
         finally:
             Path("/dev/shm/sluicemq-frameworks_oslo_worker.py_qmanager").unlink(missing_ok=True)
 
-    def before_kill(self):
+    def before_kill(self, tasks):
         self.environment.processes[WORKERS[0]].send_signal(signal.SIGSTOP)
 
     def after_restart(self, tasks):
@@ -133,7 +134,7 @@ class Rascal(WorkerScenario):
         self.environment.passed("an acknowledgement from before the restart removes no message")
         (self.environment.directory / "hold-reconnected").unlink()
 
-    def before_kill(self):
+    def before_kill(self, tasks):
         self.environment.wait_for("the held tasks", lambda: len(self.events("started")) - len(self.events("finished")),
                                   10 * len(WORKERS))
         (self.environment.directory / "hold-reconnected").touch()

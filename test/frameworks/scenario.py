@@ -44,7 +44,7 @@ class WorkerScenario:
     def is_reply_queue(self, name):
         return False
 
-    def before_kill(self):
+    def before_kill(self, tasks):
         """Runs while the workers hold their tasks."""
 
     def after_restart(self, tasks):
@@ -118,7 +118,7 @@ class WorkerScenario:
         self.hold.touch()
         self.command("send", tasks)
         self.await_all_workers("started", tasks)
-        self.before_kill()
+        self.before_kill(tasks)
         self.environment.kill("broker")
         self.environment.start_broker()
         self.after_restart(tasks)

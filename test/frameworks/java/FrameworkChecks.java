@@ -4,6 +4,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.awaitility.Awaitility;
 
 /** Runs one framework's checks and prints a line for each. Arguments: the framework, the AMQP URL and the HTTP URL. */
 public final class FrameworkChecks {
@@ -16,6 +17,7 @@ public final class FrameworkChecks {
     }
 
     public static void main(String[] arguments) throws Exception {
+        Awaitility.setDefaultTimeout(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
         URI amqp = URI.create(arguments[1]);
         switch (arguments[0]) {
             case "spring-amqp" -> new SpringAmqpChecks(amqp).run();
