@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.amqp091;
 
-import java.util.regex.Pattern;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**

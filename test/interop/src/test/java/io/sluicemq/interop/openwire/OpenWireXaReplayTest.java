@@ -1,6 +1,5 @@
 package io.sluicemq.interop.openwire;
 
-import org.junit.jupiter.params.provider.CsvSource;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.TIMEOUT_MILLIS;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.expect;
 import static io.sluicemq.interop.openwire.OpenWireTestBase.inBackground;
@@ -43,6 +42,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A {@code failover:} client replays its incomplete XA branches when it reconnects to the same or a restarted broker. */
@@ -171,7 +171,8 @@ class OpenWireXaReplayTest {
     /** A resource adapter receives in this way. The client then does not notice that the acknowledgement is lost. */
     @ParameterizedTest
     @CsvSource({"false, false", "true, false", "false, true", "true, true"})
-    void shouldRollBackTheBranchOfAConnectionConsumerWhoseAcknowledgementWasLost(boolean restart, boolean sends) throws Exception {
+    void shouldRollBackTheBranchOfAConnectionConsumerWhoseAcknowledgementWasLost(boolean restart, boolean sends)
+            throws Exception {
         Semaphore dispatched = createConnectionConsumer();
         try (Connection direct = direct()) {
             send(session(direct), IN, "request");
