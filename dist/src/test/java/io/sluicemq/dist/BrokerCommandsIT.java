@@ -280,7 +280,8 @@ class BrokerCommandsIT {
         JsonNode json = shell.runOk("why", "-o", "json").json();
         JsonNode same = InProcessCli.plain("why", "-o", "json", "--data", data).json();
         assertThat(json.path("addresses").get(0).path("limits").path("max_messages").asInt()).isEqualTo(2);
-        assertThat(json.path("addresses")).isEqualTo(same.path("addresses"));
+        json.propertyNames().stream().filter(name -> !name.equals("backlogs") && !name.equals("unrouted"))
+                .forEach(name -> assertThat(json.path(name)).as(name).isEqualTo(same.path(name)));
         assertThat(json.propertyNames()).containsExactlyElementsOf(same.propertyNames());
         assertThat(shell.run("why", "--data", data).code()).isEqualTo(2);
     }

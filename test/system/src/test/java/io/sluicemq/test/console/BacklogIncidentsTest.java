@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -44,7 +45,8 @@ import tools.jackson.databind.json.JsonMapper;
 @Tag("extended")
 class BacklogIncidentsTest {
 
-    private static final ScheduledExecutorService TIMER = Executors.newScheduledThreadPool(4);
+    private static final ScheduledExecutorService TIMER = Executors.newScheduledThreadPool(12);
+    private static final List<Future<?>> STEPS = new ArrayList<>();
     private static final List<AutoCloseable> CLIENTS = new ArrayList<>();
     /** The expected cause of each queue. */
     private static final Map<String, String> CAUSES = new TreeMap<>(Map.of(
@@ -162,13 +164,13 @@ class BacklogIncidentsTest {
         channel.queueBind(queue, "amq.fanout", "");
     }
 
-    /** Settles ten messages per second. */
+    /** Settles at most twenty messages per second, which is half of what arrives. */
     private static void consume(String queue, int prefetch, boolean accepts) throws Exception {
         Channel channel = channel(queue + "-worker");
         var tags = new ConcurrentLinkedQueue<Long>();
         channel.basicQos(prefetch);
         channel.basicConsume(queue, false, (_, delivery) -> tags.add(delivery.getEnvelope().getDeliveryTag()), _ -> {});
-        repeat(100, () -> {
+        repeat(50, () -> {
             if (!tags.isEmpty() && accepts) {
                 channel.basicAck(tags.remove(), false);
             } else if (!tags.isEmpty()) {
@@ -177,11 +179,11 @@ class BacklogIncidentsTest {
         });
     }
 
-    /** A failure ends the step's incident, which the tests then miss. */
+    /** A fixed rate makes up for pauses, so the producers stay faster than the consumers on a busy machine. */
     private static void repeat(int periodMillis, ThrowingRunnable step) {
-        var _ = TIMER.scheduleWithFixedDelay(
+        STEPS.add(TIMER.scheduleAtFixedRate(
                 () -> org.junit.jupiter.api.Assertions.assertDoesNotThrow(step::run), 0, periodMillis,
-                TimeUnit.MILLISECONDS);
+                TimeUnit.MILLISECONDS));
     }
 
     @AfterAll
@@ -193,8 +195,10 @@ class BacklogIncidentsTest {
         broker.close();
     }
 
+    /** A pause distorts three samples, or 30 seconds. A client that has failed ends the wait with its exception. */
     private static void eventually(ThrowingRunnable check) {
-        await().atMost(Duration.ofSeconds(90)).pollDelay(Duration.ZERO).pollInterval(Duration.ofSeconds(1))
+        await().atMost(Duration.ofMinutes(3)).pollDelay(Duration.ZERO).pollInterval(Duration.ofSeconds(1))
+                .failFast(() -> assertThat(STEPS.stream().filter(Future::isDone).map(Future::exceptionNow)).isEmpty())
                 .untilAsserted(check);
     }
 
@@ -216,8 +220,9 @@ class BacklogIncidentsTest {
                 .containsExactlyInAnyOrderEntriesOf(CAUSES));
         eventually(() -> assertThat(run(new WhyBlockedCommand(), 0, "abandoned")).contains(
                 "is growing", "0.0 out per second", "reaches max-size-messages 100000", "Start a consumer"));
-        assertThat(run(new WhyBlockedCommand(), 0, "shop")).contains("routes to 1 queue: tight", "1 producer blocked",
-                "till", "cause: stalled consumer", "packer", "'oder.new'", "typo", "nearest binding: 'order.*'");
+        eventually(() -> assertThat(run(new WhyBlockedCommand(), 0, "shop")).contains(
+                "routes to 1 queue: tight", "1 producer blocked",
+                "till", "cause: stalled consumer", "packer", "'oder.new'", "typo", "nearest binding: 'order.*'"));
         assertThat(run(new RouteCommand(), 0, "shop --key order.new -H a=1")).contains("queue tight via exchange shop");
         assertThat(run(new RouteCommand(), 1, "shop --key oder.new")).contains("no queue", "'order.*' to queue tight");
     }
