@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
@@ -156,6 +157,12 @@ final class BridgedSluiceMq implements BridgedNode {
             throw new BenchmarkTargetException(method + " " + path + " failed: " + response.body());
         }
         return response.body();
+    }
+
+    /** Shuts the broker down in order, whereas {@link #close} kills it. */
+    void stop() {
+        process.destroy();
+        process.onExit().orTimeout(BridgeResults.TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
     }
 
     @Override

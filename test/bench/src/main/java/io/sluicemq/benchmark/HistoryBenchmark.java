@@ -13,6 +13,7 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -20,7 +21,7 @@ import tools.jackson.databind.JsonNode;
 
 /**
  * {@code test/run history}: queues with and without a history take turns on one broker, with one producer and one
- * consumer. The benchmark then searches the history that the rounds have filled.
+ * consumer. The benchmark then searches the history that the rounds have filled, before and after a restart.
  */
 @Command(name = "history", description = "Measure the cost of a message history and the time of a trace.",
         footer = {"", "Exit code: 0 on success, 1 if a run fails or misses a target, 2 on usage errors."})
@@ -30,6 +31,11 @@ public final class HistoryBenchmark implements Callable<Integer> {
     private static final int WARM_UP_ROUNDS = 3;
     private static final double MIN_RATIO = 0.75;
     private static final double MAX_SEARCH_SECONDS = 2;
+    private static final String NO_HISTORY = "virtual-hosts: [/, persistent, transient]\n";
+    private static final String HISTORY = NO_HISTORY + "address-settings: [{match: traced, history-max-size: 8GiB}]";
+
+    /** One of the two queues that take turns. */
+    private record Side(String label, BridgedSluiceMq broker, String queue) {}
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
@@ -45,6 +51,10 @@ public final class HistoryBenchmark implements Callable<Integer> {
     @Option(names = "--size", paramLabel = "BYTES", defaultValue = "256",
             description = "Body size (default: ${DEFAULT-VALUE}).")
     private int size;
+
+    @Option(names = "--baseline", paramLabel = "DIRECTORY",
+            description = "Instead, compare a broker without any history with this checkout or installation.")
+    private @Nullable Path baseline;
 
     private final BridgeResults results = new BridgeResults(System.out);
 
@@ -67,16 +77,10 @@ public final class HistoryBenchmark implements Callable<Integer> {
         try (ProcessSandbox sandbox = new ProcessSandbox()) {
             Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
             target.prepare(sandbox);
-            try (BridgedSluiceMq broker = new BridgedSluiceMq(target, sandbox, ProcessSandbox.freePort(), "-Xmx512m",
-                    "address-settings: [{match: 'traced.#', history-max-size: 8GiB}]")) {
-                compare(broker, true);
-                results.table("Search among " + (WARM_UP_ROUNDS + rounds) * messages + " messages", "Seconds");
-                search(broker, "ID, first search", "{\"ids\": [\"" + idOf(0) + "\"]}");
-                search(broker, "ID", "{\"ids\": [\"" + idOf(1) + "\"]}");
-                search(broker, "Selector, first search", "{\"selector\": \"n = 2\"}");
-                search(broker, "Selector", "{\"selector\": \"n = 3\"}");
-                compare(broker, false);
-                System.out.println("Omitted from the history: " + broker.metric("sluicemq_message_history_lost_total"));
+            if (baseline == null) {
+                measureHistory(target, sandbox);
+            } else {
+                compareBuilds(new SluiceMqTarget(baseline.toAbsolutePath()), target, sandbox);
             }
         } catch (BenchmarkTargetException e) {
             results.require(false, "the run failed: " + e.getMessage());
@@ -84,32 +88,80 @@ public final class HistoryBenchmark implements Callable<Integer> {
         return results.finish();
     }
 
+    private static BridgedSluiceMq start(SluiceMqTarget target, ProcessSandbox sandbox, String yaml) throws Exception {
+        return new BridgedSluiceMq(target, sandbox, ProcessSandbox.freePort(), "-Xmx512m", yaml);
+    }
+
+    private void measureHistory(SluiceMqTarget target, ProcessSandbox sandbox) throws Exception {
+        try (BridgedSluiceMq broker = start(target, sandbox, HISTORY)) {
+            compare(new Side("off", broker, "plain"), new Side("on", broker, "traced"));
+            System.out.println("Omitted from the history: " + broker.metric("sluicemq_message_history_lost_total"));
+            searchAll(broker, "Search");
+            broker.stop();
+        }
+        try (BridgedSluiceMq broker = start(target, sandbox, HISTORY)) {
+            broker.get("/api/whoami"); // the first request verifies the password and loads the HTTP server's classes
+            searchAll(broker, "After a restart, search");
+        }
+    }
+
+    private void compareBuilds(SluiceMqTarget other, SluiceMqTarget target, ProcessSandbox sandbox) throws Exception {
+        try (ProcessSandbox second = new ProcessSandbox()) {
+            Runtime.getRuntime().addShutdownHook(new Thread(second::close));
+            other.prepare(second);
+            try (BridgedSluiceMq before = start(other, second, NO_HISTORY);
+                    BridgedSluiceMq after = start(target, sandbox, NO_HISTORY)) {
+                compare(new Side("baseline", before, "plain"), new Side("off", after, "plain"));
+            }
+        }
+    }
+
+    /** The slowest kind of search comes first, while the JVM has yet to compile the code. */
+    private void searchAll(BridgedSluiceMq broker, String title) throws Exception {
+        int total = (WARM_UP_ROUNDS + rounds) * messages;
+        results.table(title + " among " + total + " messages", "Seconds");
+        search(broker, "Selector with an equality", "{\"selector\": \"n = " + total / 2 + "\"}");
+        search(broker, "Selector with a range", "{\"selector\": \"n < 1\"}");
+        search(broker, "Oldest ID", "{\"ids\": [\"" + idOf(0) + "\"]}");
+        search(broker, "Newest ID", "{\"ids\": [\"" + idOf(total - 1) + "\"]}");
+    }
+
     private static String idOf(int number) {
         return new UUID(0, number).toString();
     }
 
-    private void compare(BridgedSluiceMq broker, boolean persistent) throws Exception {
+    private void compare(Side first, Side second) throws Exception {
+        results.table("Messages", "Per second, " + first.label, "Per second, " + second.label, "Ratio",
+                "CPU ns, " + first.label, "CPU ns, " + second.label);
+        compare(List.of(first, second), true);
+        compare(List.of(first, second), false);
+    }
+
+    /** Each kind of message has its own virtual host, and so its own history. */
+    private void compare(List<Side> sides, boolean persistent) throws Exception {
         String kind = persistent ? "persistent" : "transient";
-        List<String> queues = List.of("plain." + kind, "traced." + kind);
         List<List<Double>> rates = List.of(new ArrayList<>(), new ArrayList<>());
         long[] cpuNanos = new long[2];
-        broker.declare(queues);
-        try (Connection producer = broker.connect(); Connection consumer = broker.connect()) {
+        try (Connection producer = sides.getFirst().broker.connect(kind);
+                Connection consumer = sides.getFirst().broker.connect(kind);
+                Connection secondProducer = sides.getLast().broker.connect(kind);
+                Connection secondConsumer = sides.getLast().broker.connect(kind)) {
             for (int round = 0; round < WARM_UP_ROUNDS + rounds; round++) {
-                for (int i = 0; i < queues.size(); i++) {
-                    long cpu = broker.cpuNanos();
+                for (int i = 0; i < sides.size(); i++) {
+                    Side side = sides.get(i);
+                    long cpu = side.broker.cpuNanos();
                     long start = System.nanoTime();
-                    transfer(producer, consumer, queues.get(i), persistent, round * messages);
+                    transfer(i == 0 ? producer : secondProducer, i == 0 ? consumer : secondConsumer, side.queue,
+                            persistent, round * messages);
                     if (round >= WARM_UP_ROUNDS) {
                         rates.get(i).add(messages / BridgeResults.secondsSince(start));
-                        cpuNanos[i] += broker.cpuNanos() - cpu;
+                        cpuNanos[i] += side.broker.cpuNanos() - cpu;
                     }
                 }
             }
         }
         double off = BridgeResults.median(rates.getFirst());
         double on = BridgeResults.median(rates.getLast());
-        results.table("Messages", "Per second, off", "Per second, on", "Ratio", "CPU ns, off", "CPU ns, on");
         results.row(kind, Math.round(off), Math.round(on), String.format(Locale.ROOT, "%.2f", on / off),
                 cpuNanos[0] / rounds / messages, cpuNanos[1] / rounds / messages);
         results.require(on / off >= MIN_RATIO, kind + ": at least " + MIN_RATIO + " times the throughput");
@@ -120,6 +172,7 @@ public final class HistoryBenchmark implements Callable<Integer> {
         Semaphore window = new Semaphore(IN_FLIGHT);
         byte[] body = new byte[size];
         try (Channel out = producer.createChannel(); Channel in = consumer.createChannel()) {
+            out.queueDeclare(queue, true, false, false, null);
             out.confirmSelect();
             in.basicConsume(queue, false, (_, delivery) -> {
                 long tag = delivery.getEnvelope().getDeliveryTag();
@@ -146,7 +199,7 @@ public final class HistoryBenchmark implements Callable<Integer> {
 
     private void search(BridgedSluiceMq broker, String name, String request) throws Exception {
         long start = System.nanoTime();
-        JsonNode result = broker.post("/api/trace/%2F", request);
+        JsonNode result = broker.post("/api/trace/persistent", request);
         double seconds = BridgeResults.secondsSince(start);
         results.row(name, String.format(Locale.ROOT, "%.2f", seconds));
         results.require(result.findValuesAsString("state").equals(List.of("acknowledged"))
