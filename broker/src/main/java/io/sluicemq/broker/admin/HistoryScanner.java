@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -20,10 +21,14 @@ import io.sluicemq.broker.trace.EventBlockReader;
 import io.sluicemq.broker.trace.HistoryAccess;
 import io.sluicemq.broker.trace.HistoryCoverage;
 import io.sluicemq.broker.trace.MessageHistory;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +41,21 @@ final class HistoryScanner {
     /** The memory that a search may use without a charge, so that full search indexes do not prevent it. */
     private static final long FREE_BYTES = 256 << 10;
 
+    /** The work of visiting an event, in the units of {@link MessageFilter#cost}. */
+    static final long EVENT_COST = 32;
+
+    private static final int SECTION_BYTES = 192;
+
+    /** Messages whose numbers differ only in this many low bits share a bit of a section's summary. */
+    private static final int SUMMARY_SHIFT = 12;
+
+    /**
+     * One slice of an event stream, which a later pass can read again or skip.
+     *
+     * @param summary has the {@link #summaryOf} bit of each event
+     */
+    private record Section(String after, String lastBlock, int blocks, long summary) {}
+
     final HistoryAccess access;
     final List<MessageHistory> histories;
     final @Nullable MessageFilter filter;
@@ -46,7 +66,9 @@ final class HistoryScanner {
     private final AdminActions.AdminAction<?> action;
     private final ServerSession session;
     private final LongSupplier memoryBytes;
+    private final List<Section> sections = new ArrayList<>();
     private long chargedBytes;
+    private long unpaidWork;
 
     /**
      * @param memoryBytes returns the size of the search's state, which is charged after each slice
@@ -89,19 +111,114 @@ final class HistoryScanner {
         incomplete.add("history '" + history.settings().pattern() + "': " + reason);
     }
 
+    /** Adds to the work of the current event, so that an expensive search yields the loop more often. */
+    void addWork(long cost) {
+        unpaidWork += cost;
+    }
+
+    private static long summaryOf(long number) {
+        return 1L << (number >>> SUMMARY_SHIFT);
+    }
+
     void forEachEvent(MessageHistory history, Consumer<EventBlockReader> visitor, Consumer<HistoryCoverage> then) {
         HistoryCoverage coverage = new HistoryCoverage(session.loop().currentTimeMillis());
         Cursor cursor = new Cursor(history.events(), _ -> true, null);
-        cursor.forEach(block -> {
-            EventBlockReader events = new EventBlockReader(block.body());
-            while (events.next()) {
-                coverage.accept(events);
-                visitor.accept(events);
-            }
+        sections.clear();
+        readSections(cursor, "", event -> {
+            coverage.accept(event);
+            visitor.accept(event);
         }, () -> {
             coverage.discardedUntil(cursor.discardedUntilMillis);
             then.accept(coverage);
         });
+    }
+
+    private void readSections(Cursor cursor, String after, Consumer<EventBlockReader> visitor, Runnable then) {
+        cursor.read(MAX_SLICE, slice -> new SliceVisit(slice.matches(), visitor, summary -> {
+            if (summary != 0) {
+                sections.add(new Section(after, slice.matches().getLast().id(), slice.matches().size(), summary));
+            }
+            if (slice.cursor() instanceof String next) {
+                readSections(cursor, next, visitor, then);
+            } else {
+                then.run();
+            }
+        }).run());
+    }
+
+    /** Repeats the parts of the latest {@link #forEachEvent} that have events of these messages, or of no message. */
+    void revisit(MessageHistory history, Collection<Long> numbers, Consumer<EventBlockReader> visitor, Runnable then) {
+        long wanted = numbers.stream().mapToLong(HistoryScanner::summaryOf).reduce(summaryOf(0), (a, b) -> a | b);
+        sections.removeIf(each -> (each.summary & wanted) == 0);
+        revisitNext(history, sections.iterator(), visitor, then);
+    }
+
+    private void revisitNext(
+            MessageHistory history, Iterator<Section> remaining, Consumer<EventBlockReader> visitor, Runnable then) {
+        if (!remaining.hasNext()) {
+            then.run();
+            return;
+        }
+        Section section = remaining.next();
+        Cursor cursor = new Cursor(history.events(), _ -> true, null);
+        cursor.after = section.after;
+        cursor.read(section.blocks, slice -> {
+            // Retention may have removed the first blocks, so that the slice extends into the next section.
+            int end = slice.matches().stream().map(Match::id).toList().indexOf(section.lastBlock) + 1;
+            if (end < section.blocks) {
+                report(history, "the oldest events were discarded during the search");
+            }
+            new SliceVisit(slice.matches().subList(0, end), visitor,
+                    _ -> revisitNext(history, remaining, visitor, then)).run();
+        });
+    }
+
+    /** Passes the events of some blocks to a visitor, and shares the loop like a consumer's selector. */
+    private final class SliceVisit {
+        private final Iterator<Match> blocks;
+        private final Consumer<EventBlockReader> visitor;
+        private final LongConsumer then;
+        private final WorkScheduler scheduler = session.context().matching;
+        private @Nullable EventBlockReader events;
+        private long summary;
+
+        /** @param then receives the summary of the events */
+        SliceVisit(List<Match> blocks, Consumer<EventBlockReader> visitor, LongConsumer then) {
+            this.blocks = blocks.iterator();
+            this.visitor = visitor;
+            this.then = then;
+        }
+
+        void run() {
+            if (action.isDone() || !charge()) {
+                return;
+            }
+            while (events == null || visit(events)) {
+                if (!blocks.hasNext()) {
+                    then.accept(summary);
+                    return;
+                }
+                events = new EventBlockReader(blocks.next().message().body());
+            }
+        }
+
+        /** Returns false if the visit continues in another task. */
+        private boolean visit(EventBlockReader event) {
+            while (event.next()) {
+                summary |= summaryOf(event.number());
+                visitor.accept(event);
+                unpaidWork += EVENT_COST;
+                if (unpaidWork >= MessageFilter.INLINE_COST) {
+                    long cost = unpaidWork;
+                    unpaidWork = 0;
+                    if (!scheduler.tryCharge(cost)) {
+                        scheduler.defer(cost, () -> action.guarded(this::run));
+                        return false;
+                    }
+                }
+            }
+            return true;
+        }
     }
 
     /** A position in one stream. */
@@ -109,6 +226,7 @@ final class HistoryScanner {
         private final QueueProxy stream;
         private final MessageSelection selection;
         private final @Nullable MessageFilter selector;
+        private String after = "";
 
         // The stream's loop writes these while the session waits for a slice.
         private @Nullable MessageScan scan;
@@ -129,7 +247,7 @@ final class HistoryScanner {
 
         void next(int max, Consumer<Slice> then) {
             stream.run(session.loop(), () -> {
-                scan = scan == null ? stream.queue().scan(selection, selector, "", null, 0) : scan;
+                scan = scan == null ? stream.queue().scan(selection, selector, after, null, 0) : scan;
                 scan.next(max, slice -> {
                     truncated = requireNonNull(stream.queue().stream()).firstOffset() > 0;
                     discardedUntilMillis = stream.queue().discardedUntilMillis();
@@ -138,19 +256,25 @@ final class HistoryScanner {
             });
         }
 
-        void forEach(Consumer<Message> visitor, Runnable then) {
-            next(MAX_SLICE, slice -> {
+        /** Fetches a slice whose large bodies are not needed. It does not continue once the action has ended. */
+        private void read(int max, Consumer<Slice> then) {
+            next(max, slice -> {
                 slice.matches().forEach(Match::release);
-                slice.matches().forEach(each -> visitor.accept(each.message()));
                 if (slice.unreadable() > 0) {
                     incomplete.add("some records cannot be read from the journal");
                 }
                 if (slice.error() instanceof BrokerError error) {
                     action.failed(error);
                 }
-                if (action.isDone() || !charge()) {
-                    return;
+                if (!action.isDone() && charge()) {
+                    then.accept(slice);
                 }
+            });
+        }
+
+        void forEach(Consumer<Message> visitor, Runnable then) {
+            read(MAX_SLICE, slice -> {
+                slice.matches().forEach(each -> visitor.accept(each.message()));
                 if (slice.cursor() != null) {
                     forEach(visitor, then);
                 } else {
@@ -161,7 +285,7 @@ final class HistoryScanner {
     }
 
     private boolean charge() {
-        long more = memoryBytes.getAsLong() - FREE_BYTES - chargedBytes;
+        long more = memoryBytes.getAsLong() + (long) SECTION_BYTES * sections.size() - FREE_BYTES - chargedBytes;
         if (more > 0 && !share().tryAcquire(more)) {
             action.failed(new BrokerError.Unavailable(
                     "the search exceeds its share of the memory for search indexes; select fewer messages"));

@@ -60,7 +60,10 @@ final class OperationAudit {
     }
 
     void onEnd(MessageOperationStatus result) {
-        if (started) {
+        if (messageAction.preview() && messageAction.kind() == MessageAction.Kind.REPLAY && result.error() == null) {
+            // Like a trace, a preview reveals which messages the history has.
+            log.accept("previewed a replay of messages" + selection + " from the queue");
+        } else if (started) {
             log.accept(result.state().name().toLowerCase(Locale.ROOT) + " the " + messageAction.kind().label()
                     + " operation after " + CountFormat.format(result.processed(), "message") + " of the queue");
         }

@@ -4,9 +4,13 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageTrace;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.trace.EventBlockReader;
+import io.sluicemq.broker.trace.HistoryCoverage;
 import io.sluicemq.broker.trace.MessageHistory;
 import io.sluicemq.broker.trace.MessageNumberSet;
 import io.sluicemq.broker.trace.MessageTimeline;
@@ -16,14 +20,19 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.Function;
 import org.agrona.collections.Long2ObjectHashMap;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Searches each history in up to three passes: its messages for a selector, its events for the matching sends, and its
- * events again for the paths of those messages. Owned by the session's loop.
+ * Searches the events of each history for the matching sends, and then reads the parts with those messages again for
+ * their paths. A selector reads the messages only if the event of a send lacks the header. Owned by the session's loop.
  */
 @LoopOwned
 final class TraceOperation {
+    /** The work of decoding a header or checking a permission, in the units of {@link MessageFilter#cost}. */
+    private static final long SEND_COST = 256;
+
     private final AdminActions.AdminAction<MessageTrace.Result> action;
     private final HistoryQuery query;
     private final TraceKeys keys;
@@ -31,14 +40,20 @@ final class TraceOperation {
     private final Iterator<MessageHistory> remaining;
     private final List<MessageTrace> traces = new ArrayList<>();
     private final MessageNumberSet satisfySelector = new MessageNumberSet();
-    private final MessageNumberSet matches = new MessageNumberSet();
+    private final Function<String, @Nullable MessageFormat> formats;
     private final Long2ObjectHashMap<MessageTimeline> timelines = new Long2ObjectHashMap<>();
     private long sinceMillis = Long.MAX_VALUE;
+    private long matchCount;
+
+    // The state of the current pass over the sends.
+    private MessageNumberSet matches = new MessageNumberSet();
+    private boolean lacksHeaders;
 
     TraceOperation(AdminActions.AdminAction<MessageTrace.Result> action, HistoryQuery query) {
         this.action = action;
         this.query = query;
         this.keys = new TraceKeys(query.ids());
+        this.formats = action.session().host().config()::format;
         this.scanner = new HistoryScanner(action, query, () -> satisfySelector.memoryBytes() + matches.memoryBytes()
                 + timelines.values().stream().mapToLong(MessageTimeline::memoryBytes).sum());
         this.remaining = scanner.histories.iterator();
@@ -51,21 +66,26 @@ final class TraceOperation {
     private void nextHistory() {
         if (!remaining.hasNext()) {
             action.done(new MessageTrace.Result(
-                    List.copyOf(traces), matches.size() - traces.size(), sinceMillis, List.copyOf(scanner.incomplete)));
+                    List.copyOf(traces), matchCount - traces.size(), sinceMillis, List.copyOf(scanner.incomplete)));
             return;
         }
-        MessageHistory history = remaining.next();
-        if (scanner.filter == null) {
-            findSends(history, false);
-            return;
-        }
-        HistoryScanner.Cursor messages = scanner.new Cursor(history.messages(), _ -> true, scanner.filter);
-        messages.forEach(each -> satisfySelector.set(requireNonNull(each.historyId()).number(), true),
-                () -> findSends(history, messages.isTruncated()));
+        findSends(remaining.next(), false);
     }
 
-    private void findSends(MessageHistory history, boolean lacksContents) {
+    private void searchMessages(MessageHistory history, HistoryCoverage coverage) {
+        HistoryScanner.Cursor messages = scanner.new Cursor(history.messages(), _ -> true, scanner.filter);
+        messages.forEach(each -> satisfySelector.set(requireNonNull(each.historyId()).number(), true), () -> {
+            if (messages.isTruncated() || coverage.lacksContents()) {
+                scanner.report(history, "a selector cannot find a message with large headers once its content is lost");
+            }
+            findSends(history, true);
+        });
+    }
+
+    private void findSends(MessageHistory history, boolean searchedMessages) {
         ArrayDeque<Long> latest = new ArrayDeque<>();
+        matches = new MessageNumberSet();
+        lacksHeaders = false;
         scanner.forEachEvent(history, event -> {
             if (isNewMatch(event)) {
                 matches.set(event.number(), true);
@@ -75,15 +95,17 @@ final class TraceOperation {
                 }
             }
         }, coverage -> {
+            if (lacksHeaders && !searchedMessages) {
+                searchMessages(history, coverage);
+                return;
+            }
+            matchCount += matches.size();
             sinceMillis = Math.min(sinceMillis, coverage.sinceMillis());
             coverage.missing(query.sinceMillis(), Long.MAX_VALUE).forEach(reason -> scanner.report(history, reason));
-            if (scanner.filter != null && (lacksContents || coverage.lacksContents())) {
-                scanner.report(history, "a selector cannot find the messages whose content has been discarded");
-            }
             if (latest.isEmpty()) {
                 nextHistory();
             } else {
-                follow(history, latest);
+                follow(history, latest, coverage);
             }
         });
     }
@@ -91,19 +113,35 @@ final class TraceOperation {
     private boolean isNewMatch(EventBlockReader event) {
         return event.kind().isSend() && query.covers(event.timeMillis())
                 && (query.ids().isEmpty() || event.hasAny(keys))
-                && (scanner.filter == null || satisfySelector.contains(event.number()))
-                && !matches.contains(event.number()) && event.route(scanner.access) != null;
+                && (scanner.filter == null || satisfies(event, scanner.filter))
+                && !matches.contains(event.number()) && isVisible(event);
     }
 
-    private void follow(MessageHistory history, ArrayDeque<Long> numbers) {
+    private boolean satisfies(EventBlockReader send, MessageFilter selector) {
+        if (send.message(formats) instanceof Message message) {
+            scanner.addWork(SEND_COST + selector.cost(message));
+            return selector.matches(message);
+        }
+        lacksHeaders = lacksHeaders || isVisible(send);
+        return satisfySelector.contains(send.number());
+    }
+
+    private boolean isVisible(EventBlockReader send) {
+        scanner.addWork(SEND_COST);
+        return send.isVisible(scanner.access);
+    }
+
+    private void follow(MessageHistory history, ArrayDeque<Long> numbers, HistoryCoverage coverage) {
         numbers.forEach(number -> timelines.put(number, new MessageTimeline(scanner.access)));
-        scanner.forEachEvent(history, event -> {
+        scanner.revisit(history, numbers, event -> {
             if (event.kind() == HistoryEventKind.CLEARED || event.kind() == HistoryEventKind.RESTARTED) {
+                scanner.addWork(HistoryScanner.EVENT_COST * timelines.size());
                 timelines.values().forEach(each -> each.accept(event));
             } else if (timelines.get(event.number()) instanceof MessageTimeline timeline) {
+                scanner.addWork(SEND_COST);
                 timeline.accept(event);
             }
-        }, coverage -> {
+        }, () -> {
             for (long number : numbers) {
                 if (requireNonNull(timelines.remove(number)).finish(coverage) instanceof MessageTrace trace) {
                     traces.add(trace);

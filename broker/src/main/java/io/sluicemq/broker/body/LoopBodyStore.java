@@ -95,6 +95,7 @@ public final class LoopBodyStore implements BodyStore {
     public void onIndexChanged(int sequences, long bytes, long heapBytes) {
         counters.add(Counter.CHUNKED_BODIES, sequences);
         counters.add(Counter.CHUNKED_BYTES, bytes);
+        memory.budget().chunkIndexBytes().add(heapBytes);
         memory.adjustLater(heapBytes);
     }
 

@@ -56,6 +56,7 @@ public final class MemoryBudget {
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
     private final ConcurrentCounter partialBodies = new ConcurrentCounter();
     private final ConcurrentCounter partialBodyBytes = new ConcurrentCounter();
+    private final ConcurrentCounter chunkIndexBytes = new ConcurrentCounter();
     private final ConcurrentCounter excessBlockedBytes = new ConcurrentCounter();
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final MessageMemoryLimits limits;
@@ -288,6 +289,11 @@ public final class MemoryBudget {
     /** The bytes that they contain so far. Any loop may update it. */
     public ConcurrentCounter partialBodyBytes() {
         return partialBodyBytes;
+    }
+
+    /** The message memory of the index of all chunked bodies, which cannot be paged out. Any loop may update it. */
+    public ConcurrentCounter chunkIndexBytes() {
+        return chunkIndexBytes;
     }
 
     /** The size of the blocked publishes that exceed their disk allowance, but have their bodies in the journal. */

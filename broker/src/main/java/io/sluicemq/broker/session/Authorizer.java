@@ -276,10 +276,10 @@ final class Authorizer implements HistoryAccess {
     }
 
     @Override
-    public boolean mayTraceUnrouted(String exchange, String key) {
+    public boolean mayTraceUnrouted(String exchange, String key, boolean shortened) {
         return exchange.equals(DEFAULT_EXCHANGE)
                 ? permissions().allows(Permission.READ, key)
-                : mayReadFrom(exchange, key);
+                : mayReadFrom(exchange, shortened ? null : key);
     }
 
     @Override

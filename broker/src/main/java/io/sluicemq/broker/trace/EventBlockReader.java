@@ -3,10 +3,15 @@ package io.sluicemq.broker.trace;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.admin.MessageTrace;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  *  block  baseMillis(i64) textCount(u16) text* event*      big-endian; text 0 is empty and is not stored
  *  text   bytes(u16) UTF-8
  *  event  kind(u8) fieldCount(u8) hop(i16) millisAfterBase(i32) messageNumber(i64) textIndex(u16)*
+ *  header bytes(u16) bodyBytes(i32) ttlMillis(i64) durable(u8) encodedHeader      takes the place of a text
  * </pre>
  *
  * <p>The constants number the fields. Empty fields at the end are omitted.
@@ -36,10 +42,14 @@ public final class EventBlockReader {
     static final int MESSAGE_ID = 5;
     static final int CORRELATION_ID = 6;
     static final int TRACE_ID = 7;
-    static final int FIRST_TARGET = 8;
+    static final int HEADER = 8;
+    static final int FORMAT = 9;
+    static final int FIRST_TARGET = 10;
     static final int MAX_FIELDS = 255;
 
     static final int TEXTS_AT = 16;
+    static final int HEADER_PREFIX_BYTES = Integer.BYTES + Long.BYTES + Byte.BYTES;
+    private static final byte[] NO_BODY = {};
     private static final int COUNT_AT = 1;
     private static final int HOP_AT = 2;
     private static final int TIME_AT = 4;
@@ -119,15 +129,55 @@ public final class EventBlockReader {
         return false;
     }
 
+    /** Returns the message of a send without its body, for a selector; null if the event lacks the header. */
+    public @Nullable Message message(Function<String, @Nullable MessageFormat> formats) {
+        int offset = offsets[indexOf(HEADER)];
+        if (offset == 0 || !(formats.apply(text(FORMAT)) instanceof MessageFormat format)) {
+            return null;
+        }
+        int from = offset + Character.BYTES;
+        byte[] header = Arrays.copyOfRange(block.array(), from + HEADER_PREFIX_BYTES, from + block.getChar(offset));
+        boolean durable = block.get(from + Integer.BYTES + Long.BYTES) != 0;
+        return new Message(format, text(EXCHANGE), text(ROUTING_KEY), List.of(), header, NO_BODY, durable, 0,
+                block.getLong(from + Integer.BYTES), null)
+                .withBody(new AbsentBody(block.getInt(from)), NO_BODY).published(timeMillis());
+    }
+
+    /** Gives a selector the size of a body that cannot be read. */
+    private record AbsentBody(int length) implements ChunkedBody {
+        @Override
+        public int heapBytes() {
+            return 0;
+        }
+
+        @Override
+        public boolean retain() {
+            return false;
+        }
+
+        @Override
+        public void release() {}
+    }
+
+    /** Returns whether a user may see some part of a send's route. */
+    public boolean isVisible(HistoryAccess access) {
+        for (int field = FIRST_TARGET; field < fieldCount(); field++) {
+            if (access.mayTraceQueue(text(field))) {
+                return true;
+            }
+        }
+        return isUnrouted() && access.mayTraceUnrouted(
+                text(EXCHANGE), text(ROUTING_KEY), EventBlockWriter.isTooLong(text(ROUTING_KEY)));
+    }
+
     boolean isUnrouted() {
         return fieldCount() <= FIRST_TARGET;
     }
 
     /** Returns the part of a send's route that a user may see, or null if there is none. */
-    public MessageTrace.@Nullable Route route(HistoryAccess access) {
+    MessageTrace.@Nullable Route route(HistoryAccess access) {
         List<String> queues =
                 IntStream.range(FIRST_TARGET, fieldCount()).mapToObj(this::text).filter(access::mayTraceQueue).toList();
-        boolean visible = isUnrouted() ? access.mayTraceUnrouted(text(EXCHANGE), text(ROUTING_KEY)) : !queues.isEmpty();
-        return visible ? new MessageTrace.Route(text(EXCHANGE), text(ROUTING_KEY), queues) : null;
+        return isVisible(access) ? new MessageTrace.Route(text(EXCHANGE), text(ROUTING_KEY), queues) : null;
     }
 }

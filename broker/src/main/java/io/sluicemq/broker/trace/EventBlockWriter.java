@@ -3,6 +3,7 @@ package io.sluicemq.broker.trace;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.message.HistoryId;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.nio.ByteBuffer;
@@ -17,6 +18,7 @@ final class EventBlockWriter {
     static final int OVERHEAD_BYTES = 1024;
 
     private static final int MAX_CHARACTERS = 512;
+    private static final int MAX_HEADER_BYTES = 1024;
     private static final int INITIAL_BYTES = 256;
 
     final long baseMillis;
@@ -32,8 +34,14 @@ final class EventBlockWriter {
         this.baseMillis = baseMillis;
     }
 
+    /** Returns whether a text is stored without its end. This also holds for the stored text. */
+    static boolean isTooLong(String text) {
+        return text.length() > MAX_CHARACTERS;
+    }
+
+    /** @param sent the message of a send, and otherwise null */
     @SuppressWarnings("EnumOrdinal") // the order is part of the format
-    void add(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... values) {
+    void add(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, @Nullable Message sent, String... values) {
         int count = values.length;
         while (count > 0 && values[count - 1].isEmpty()) {
             count--;
@@ -43,6 +51,10 @@ final class EventBlockWriter {
                 .putInt(Math.clamp(timeMillis - baseMillis, Integer.MIN_VALUE, Integer.MAX_VALUE))
                 .putLong(id == null ? 0 : id.number());
         for (int i = 0; i < count; i++) {
+            if (i == EventBlockReader.HEADER && sent != null) {
+                events.putChar((char) appendHeader(sent));
+                continue;
+            }
             // IDs rarely repeat, so looking them up would cost more than it saves.
             boolean unique = i >= EventBlockReader.MESSAGE_ID && i <= EventBlockReader.TRACE_ID;
             events.putChar((char) (values[i].isEmpty() ? 0 : unique ? append(values[i]) : indexOf(values[i])));
@@ -53,7 +65,7 @@ final class EventBlockWriter {
         Integer index = indexes.get(text);
         if (index == null) {
             index = append(text);
-            if (text.length() <= MAX_CHARACTERS) {
+            if (!isTooLong(text)) {
                 indexes.put(text, index);
             }
         }
@@ -61,9 +73,19 @@ final class EventBlockWriter {
     }
 
     private int append(String text) {
-        byte[] bytes =
-                (text.length() > MAX_CHARACTERS ? text.substring(0, MAX_CHARACTERS) + "…" : text).getBytes(UTF_8);
+        byte[] bytes = (isTooLong(text) ? text.substring(0, MAX_CHARACTERS) + "…" : text).getBytes(UTF_8);
         texts = withSpace(texts, Character.BYTES + bytes.length).putChar((char) bytes.length).put(bytes);
+        return textCount++;
+    }
+
+    /** Copies the encoded header, which costs a producer far less than decoding its properties for an index. */
+    private int appendHeader(Message message) {
+        if (message.header().length > MAX_HEADER_BYTES || isTooLong(message.routingKey())) {
+            return 0;
+        }
+        int bytes = EventBlockReader.HEADER_PREFIX_BYTES + message.header().length;
+        texts = withSpace(texts, Character.BYTES + bytes).putChar((char) bytes).putInt(message.bodyBytes())
+                .putLong(message.ttlMillis()).put((byte) (message.durable() ? 1 : 0)).put(message.header());
         return textCount++;
     }
 

@@ -25,6 +25,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.HistorySettings;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -53,7 +54,15 @@ public final class HistoryRecorder implements HistorySink {
     /** The limit for all virtual hosts of a loop. Each may use four fifths of what the others have left. */
     private static final long MAX_BUFFER_BYTES = 4L << 20;
 
+    /** The part of the message memory for the chunk index from which a large body displaces the oldest messages. */
+    private static final double DISPLACING_INDEX_PART = 0.125;
+
+    /** The part from which no large body is kept. The displaced messages may have been small, and freed nothing. */
+    private static final double MAX_INDEX_PART = 0.25;
+
     private static final int MAX_CACHED_ADDRESSES = 64;
+    private static final int MAX_CACHED_CHARACTERS = 128;
+    private static final int MAX_TARGETS = EventBlockReader.MAX_FIELDS - EventBlockReader.FIRST_TARGET;
     private static final long NO_GAP = Long.MAX_VALUE;
     private static final byte[] NO_HEADER = {};
 
@@ -154,30 +163,47 @@ public final class HistoryRecorder implements HistorySink {
             byTopicName.clear();
         }
         boolean queue = message.exchange().isEmpty();
-        return (queue ? byQueueName : byTopicName).computeIfAbsent(message.address(), address -> Optional
-                .ofNullable(settings.historyOf(address, queue ? RoutingType.ANYCAST : RoutingType.MULTICAST)))
+        RoutingType type = queue ? RoutingType.ANYCAST : RoutingType.MULTICAST;
+        if (message.address().length() > MAX_CACHED_CHARACTERS) {
+            return settings.historyOf(message.address(), type);
+        }
+        return (queue ? byQueueName : byTopicName)
+                .computeIfAbsent(message.address(), address -> Optional.ofNullable(settings.historyOf(address, type)))
                 .orElse(null);
     }
 
     private void recordSend(
             Message message, HistoryEventKind kind, String source, String client, String reason, QueueProxy[] targets) {
+        if (targets.length > MAX_TARGETS) {
+            // Every queue must be named, because a user finds only the sends to queues that the user may read.
+            for (int from = 0; from < targets.length; from += MAX_TARGETS) {
+                recordSend(message, kind, source, client, "part of a larger fan-out",
+                        Arrays.copyOfRange(targets, from, Math.min(targets.length, from + MAX_TARGETS)));
+            }
+            return;
+        }
         Function<String, @Nullable Object> values = message.format().selectorValues(message);
-        String[] texts =
-                new String[Math.min(EventBlockReader.MAX_FIELDS, EventBlockReader.FIRST_TARGET + targets.length)];
+        String[] texts = new String[EventBlockReader.FIRST_TARGET + targets.length];
         texts[EventBlockReader.QUEUE] = source;
         texts[EventBlockReader.CLIENT] = client;
-        texts[EventBlockReader.REASON] = texts.length < EventBlockReader.FIRST_TARGET + targets.length
-                ? "the list is shortened from " + targets.length + " queues"
-                : reason;
+        texts[EventBlockReader.REASON] = reason;
         texts[EventBlockReader.EXCHANGE] = message.exchange();
         texts[EventBlockReader.ROUTING_KEY] = message.routingKey();
         texts[EventBlockReader.MESSAGE_ID] = TraceKeys.id(values.apply("JMSMessageID"));
         texts[EventBlockReader.CORRELATION_ID] = TraceKeys.id(values.apply("JMSCorrelationID"));
         texts[EventBlockReader.TRACE_ID] = TraceKeys.traceId(values.apply("traceparent"));
+        texts[EventBlockReader.HEADER] = "";
+        texts[EventBlockReader.FORMAT] = message.format().name();
         for (int i = EventBlockReader.FIRST_TARGET; i < texts.length; i++) {
             texts[i] = targets[i - EventBlockReader.FIRST_TARGET].queue().name();
         }
-        record(requireNonNull(message.historyId()), context.loop.currentTimeMillis(), kind, texts);
+        HistoryId id = requireNonNull(message.historyId());
+        if (catalog.get().find(id.history()) instanceof MessageHistory history) {
+            bufferOf(history).add(id, context.loop.currentTimeMillis(), kind, message, texts);
+            if (id.hop() == 0 && exceedsChunkIndex(message, DISPLACING_INDEX_PART)) {
+                discardOldest(history.messages().queue(), 2L * message.bodyBytes());
+            }
+        }
     }
 
     /** Records that a message does not enter a queue, or any queue if the name is empty. */
@@ -210,9 +236,24 @@ public final class HistoryRecorder implements HistorySink {
 
     // ---- contents
 
+    /** Each large body needs memory for its chunks' positions, with which a history must not raise the memory alarm. */
+    private boolean exceedsChunkIndex(Message message, double part) {
+        return message.chunks() != null
+                && context.memory.budget().chunkIndexBytes().sum() > part * context.memory.budget().budgetBytes();
+    }
+
+    private static void discardOldest(Queue stream, long bytes) {
+        stream.loop().execute(() -> {
+            if (!stream.isRemoved() && !stream.isFrozen()) {
+                stream.shrinkStream(stream.gauges().readyBytes() - bytes);
+            }
+        });
+    }
+
     /** Returns the stream that is to share the record of a message for this many queues, or null. */
     public @Nullable QueueProxy streamFor(Message message, int queues) {
         return message.historyId() instanceof HistoryId id && id.hop() == 0 && queues < MessageRecord.MAX_QUEUES
+                && !exceedsChunkIndex(message, MAX_INDEX_PART)
                 && catalog.get().find(id.history()) instanceof MessageHistory history ? history.messages() : null;
     }
 
@@ -223,16 +264,21 @@ public final class HistoryRecorder implements HistorySink {
      */
     public void store(@Nullable QueueProxy stream, Message message, long position, int share) {
         if (stream == null) {
-            return;
-        }
-        if (position != BrokerJournal.NONE) {
+            if (message.historyId() instanceof HistoryId id && id.hop() == 0) {
+                onNotStored(id);
+            }
+        } else if (position != BrokerJournal.NONE) {
             add(stream, message, position, share);
         } else if (context.journal().isBacklogged() || !context.journal().fits(message, 1)
                 || !tryWrite(stream, message.withBodyOf(message).duplicateId(null))) {
             // A transient producer does not wait for the disk, so its records must not delay the confirms of others.
-            context.counters.increment(Counter.MESSAGE_HISTORY_LOST);
-            record(message.historyId(), context.loop.currentTimeMillis(), HistoryEventKind.NOT_STORED);
+            onNotStored(requireNonNull(message.historyId()));
         }
+    }
+
+    private void onNotStored(HistoryId id) {
+        context.counters.increment(Counter.MESSAGE_HISTORY_LOST);
+        record(id, context.loop.currentTimeMillis(), HistoryEventKind.NOT_STORED);
     }
 
     private boolean tryWrite(QueueProxy stream, Message message) {
@@ -258,15 +304,15 @@ public final class HistoryRecorder implements HistorySink {
     @Override
     public void record(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... texts) {
         if (id == null) {
-            catalog.get().all().forEach(each -> bufferOf(each).add(null, timeMillis, kind, texts));
+            catalog.get().all().forEach(each -> bufferOf(each).add(null, timeMillis, kind, null, texts));
         } else if (catalog.get().find(id.history()) instanceof MessageHistory history) {
-            bufferOf(history).add(id, timeMillis, kind, texts);
+            bufferOf(history).add(id, timeMillis, kind, null, texts);
         }
     }
 
     /** Writes an event about a history itself. */
     public void mark(MessageHistory history, HistoryEventKind kind) {
-        bufferOf(history).add(null, context.loop.currentTimeMillis(), kind);
+        bufferOf(history).add(null, context.loop.currentTimeMillis(), kind, null);
         flush();
     }
 
@@ -340,21 +386,23 @@ public final class HistoryRecorder implements HistorySink {
             this.stream = stream;
         }
 
-        void add(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... texts) {
+        void add(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, @Nullable Message sent,
+                String... texts) {
             if (!tryCharge(0)) {
                 onLost(timeMillis);
-            } else if (append(id, timeMillis, kind, texts) >= blockBytes) {
+            } else if (append(id, timeMillis, kind, sent, texts) >= blockBytes) {
                 seal();
                 context.loop.execute(this::write);
             }
         }
 
         /** Returns the size of the open block. */
-        private int append(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... texts) {
+        private int append(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, @Nullable Message sent,
+                String... texts) {
             int before = open == null ? -EventBlockWriter.OVERHEAD_BYTES : open.sizeBytes();
             EventBlockWriter block = open == null ? new EventBlockWriter(timeMillis) : open;
             open = block;
-            block.add(id, timeMillis, kind, texts);
+            block.add(id, timeMillis, kind, sent, texts);
             release(before - block.sizeBytes());
             return block.sizeBytes();
         }
@@ -392,7 +440,7 @@ public final class HistoryRecorder implements HistorySink {
                 if (open == null && lostSinceMillis == NO_GAP) {
                     return true;
                 } else if (open == null) {
-                    append(null, context.loop.currentTimeMillis(), HistoryEventKind.GAP, "", "", "",
+                    append(null, context.loop.currentTimeMillis(), HistoryEventKind.GAP, null, "", "", "",
                             Long.toString(lostSinceMillis));
                     lostSinceMillis = NO_GAP;
                 }

@@ -23,12 +23,24 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class MessageTimeline {
     private static final int MAX_EVENTS = 1000;
-    private static final int EVENT_BYTES = 128;
+
+    /** The memory of an event without its texts, including its form in the response. */
+    private static final int EVENT_BYTES = 512;
+
     private static final int TARGET_BYTES = 128;
     private static final String NOT_ENQUEUED = "not-enqueued";
 
     private record Step(int hop, long timeMillis, HistoryEventKind kind, String queue, String client, String reason,
-            @Nullable Route route) {}
+            @Nullable Route route) {
+
+        long memoryBytes() {
+            long bytes = (long) EVENT_BYTES + queue.length() + client.length() + reason.length();
+            return route == null
+                    ? bytes
+                    : bytes + route.exchange().length() + route.routingKey().length()
+                            + route.queues().stream().mapToLong(each -> TARGET_BYTES + each.length()).sum();
+        }
+    }
 
     /** The message in one queue. Replays and dead letters can put several copies there. */
     private static final class Copies {
@@ -53,6 +65,7 @@ public final class MessageTimeline {
     private String traceId = "";
     private boolean hasOrigin;
     private boolean shortened;
+    private long stepBytes;
 
     public MessageTimeline(HistoryAccess access) {
         this.access = access;
@@ -151,13 +164,15 @@ public final class MessageTimeline {
     private void add(Step step) {
         if (steps.size() == MAX_EVENTS) {
             steps.subList(MAX_EVENTS / 2, MAX_EVENTS * 3 / 4).clear();
+            stepBytes = steps.stream().mapToLong(Step::memoryBytes).sum();
             shortened = true;
         }
         steps.add(step);
+        stepBytes += step.memoryBytes();
     }
 
     public long memoryBytes() {
-        return (long) EVENT_BYTES * steps.size() + (long) TARGET_BYTES * queues.size();
+        return stepBytes + (long) TARGET_BYTES * queues.size();
     }
 
     /** Returns null if retention has overtaken the search. */

@@ -93,7 +93,7 @@ final class PendingPublish implements CommittedMessage {
     /** A transient message is stored before it can be paged out. Without a commit, no replay selects it. */
     void storeIn(HistoryRecorder history) {
         QueueProxy target = history.streamFor(residentMessage(), route.size());
-        if (isJournaled()) {
+        if (isJournaled() && target != null) {
             stream = target;
         } else {
             history.store(target, residentMessage(), BrokerJournal.NONE, 0);

@@ -155,11 +155,13 @@ class MessageHistoryIT {
             assertThat(ann.post("/api/queues/%2F/secret/replay", json("{^queue^:^anns^}")).status()).isEqualTo(403);
             assertThat(ann.post("/api/queues/%2F/anns/replay", json("{^queue^:^secret^}")).status()).isEqualTo(403);
             ann.post("/api/queues/%2F/secret.missing/replay", json("{^queue^:^anns^,^reason^:^unrouted^}"));
+            ann.post("/api/queues/%2F/anns/replay", json("{^preview^:true}"));
             ann.post("/api/queues/%2F/anns/replay", "{}");
 
             assertThat(shared.drain("anns")).hasSize(2);
             assertThat(shared.drain("secret")).hasSize(2);
             assertThat(log.messages(Level.INFO)).anyMatch(line -> line.matches(".*ann.*traced messages with the IDs.*"))
+                    .anyMatch(line -> line.matches(".*ann.*previewed a replay.*anns.*"))
                     .anyMatch(line -> line.contains("completed the replay operation after 1 message"));
         }
     }

@@ -100,7 +100,8 @@ public final class HistoryBenchmark implements Callable<Integer> {
             broker.stop();
         }
         try (BridgedSluiceMq broker = start(target, sandbox, HISTORY)) {
-            broker.get("/api/whoami"); // the first request verifies the password and loads the HTTP server's classes
+            // The first request verifies the password and loads the HTTP server's classes.
+            broker.metric("sluicemq_message_history_lost_total");
             searchAll(broker, "After a restart, search");
         }
     }
