@@ -341,7 +341,8 @@ function nodeText(each) {
         return {detail: (each.info.type ? each.info.type + ' exchange' : each.info.kind ?? 'topic') + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''), mark, right: ''};
     }
     return {
-        detail: f.short(each.info.messages) + ' messages' + (each.growing ? ' · growing' : each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''),
+        detail: f.short(each.info.messages) + (each.info.messages === 1 ? ' message' : ' messages')
+            + (each.growing ? ' · growing' : each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''),
         mark, right: f.rate(each.info.message_stats.publish_details.rate),
     };
 }
