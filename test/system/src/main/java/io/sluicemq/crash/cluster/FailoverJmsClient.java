@@ -110,7 +110,8 @@ final class FailoverJmsClient implements HistoryClient {
             }
             openSessions();
             connection.start();
-        } catch (JMSException e) {
+        } catch (JMSException | RuntimeException e) {
+            // Qpid JMS 0-x throws an unchecked exception if a failover interrupts the creation of a consumer.
             connection.close();
             throw e;
         }
