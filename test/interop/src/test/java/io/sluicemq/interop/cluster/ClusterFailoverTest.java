@@ -131,8 +131,7 @@ class ClusterFailoverTest {
 
         leader.close();
 
-        cluster.connect("b");
-        XaQueues.assertCommits(cluster.port("b"), xid);
+        XaQueues.assertCommits(cluster.port(cluster.awaitSuccessor("a")), xid);
     }
 
     @Test

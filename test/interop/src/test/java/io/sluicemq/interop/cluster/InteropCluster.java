@@ -28,6 +28,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -178,6 +179,18 @@ public final class InteropCluster {
         await().atMost(TIMEOUT)
                 .ignoreException(ClusterUnavailableException.class)
                 .until(() -> node(name).counters() != null);
+    }
+
+    /** Returns the embedded node that takes over. An election can take longer than a node holds a new connection. */
+    String awaitSuccessor(String formerLeader) {
+        String successor = await().atMost(TIMEOUT)
+                .until(() -> embedded.keySet().stream()
+                        .filter(name -> !name.equals(formerLeader) && name.equals(admin(name).status().leader()))
+                        .findAny(), Optional::isPresent)
+                .orElseThrow();
+        awaitServing(successor);
+        await().atMost(TIMEOUT).until(() -> acceptsConnections(successor));
+        return successor;
     }
 
     /** Opens an AMQP 0-9-1 connection without automatic recovery. */
