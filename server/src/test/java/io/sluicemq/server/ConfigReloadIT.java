@@ -208,6 +208,8 @@ class ConfigReloadIT {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(get("/api/why").json())
                     .isEqualTo(JSON.readTree("{\"addresses\": [], \"omitted\": 0, \"resource_alarm\": null,"
+                            + " \"reached\": [], \"backlogs\": [], \"backlogs_omitted\": 0,"
+                            + " \"unrouted\": [], \"unrouted_omitted\": 0,"
                             + " \"links\": [], \"links_omitted\": 0, \"waits\": [], \"resources\": []}"));
             assertThat(get("/api/why?subject=nothing").json().get("addresses")).isEmpty();
             assertThat(get("/api/addresses?page=1").json().get("total_count").asInt()).isZero();

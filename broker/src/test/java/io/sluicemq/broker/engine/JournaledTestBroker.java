@@ -178,6 +178,7 @@ final class JournaledTestBroker extends TestBroker {
             loops.get(i).runIteration();
             loops.get(0).runIteration();
         }
+        loops.get(0).runIteration(); // the histories stop first
         return done;
     }
 
