@@ -129,19 +129,27 @@ abstract class ConservationClient {
 
         @Override
         int readFrame(Consumer<Received> receiver) {
-            int length = 0;
-            int at = 1;
-            do {
-                if (at >= input.length()) {
-                    return 0;
-                }
-                length |= (input.charAt(at) & 127) << 7 * (at - 1);
-            } while (input.charAt(at++) > 127);
-            if (input.length() < at + length) {
+            Span content = sectionAt(input, 1);
+            if (input.length() < content.end()) {
                 return 0;
             }
-            onPacket(input.charAt(0) >> 4, input.substring(at, at + length), receiver);
-            return at + length;
+            onPacket(input.charAt(0) >> 4, input.substring(content.start(), content.end()), receiver);
+            return content.end();
+        }
+
+        private record Span(int start, int end) {}
+
+        /** Locates the section behind a variable-length size. An incomplete one ends beyond the input. */
+        private static Span sectionAt(CharSequence input, int sizeAt) {
+            int length = 0;
+            int at = sizeAt;
+            do {
+                if (at >= input.length()) {
+                    return new Span(at, Integer.MAX_VALUE);
+                }
+                length |= (input.charAt(at) & 127) << 7 * (at - sizeAt);
+            } while (input.charAt(at++) > 127);
+            return new Span(at, at + length);
         }
 
         private void onPacket(int type, String content, Consumer<Received> receiver) {
@@ -149,7 +157,7 @@ abstract class ConservationClient {
             if (type == 3) { // PUBLISH
                 String id = content.substring(2 + first, 4 + first);
                 receiver.accept(new Received(content.substring(2, 2 + first).replace('/', '.'),
-                        content.substring(5 + first + content.charAt(4 + first)),
+                        content.substring(sectionAt(content, 4 + first).end()),
                         accepted -> write(0x40, id + (char) (accepted ? 0 : 0x80))));
             } else if ((type == 4 || type == 9) && content.chars().skip(2).allMatch(reason -> reason < 0x80)) {
                 onResponse(first); // PUBACK or SUBACK
