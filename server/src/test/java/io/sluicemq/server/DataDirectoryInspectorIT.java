@@ -153,7 +153,7 @@ class DataDirectoryInspectorIT {
         DataDirectory.open(begun).close();
         Files.createDirectory(begun.resolve("log"));
         Path later = Files.createDirectory(temp.resolve("later"));
-        Files.writeString(later.resolve("sluicemq.format"), "sluicemq data folder, format 2\n");
+        Files.writeString(later.resolve("sluicemq.format"), "sluicemq data folder, format 99\n");
 
         for (Path each : new Path[] {none, empty, fresh, begun, later}) {
             assertThat(verify(each)).isEqualTo(2);
@@ -166,7 +166,8 @@ class DataDirectoryInspectorIT {
                         "sluicemq: no journal in " + fresh + ": found no directory 'log' and no .log file",
                         "sluicemq: no journal in " + begun.resolve("log") + ": no .log file found",
                         "sluicemq: data directory " + later
-                                + " has format 2, but this version of SluiceMQ supports only format 1");
+                                + " has format 99, but this version of SluiceMQ reads only formats 1 to 3;"
+                        + " use the release that wrote it, or restore a backup");
         assertThat(none).doesNotExist();
         assertThat(empty).isEmptyDirectory();
     }

@@ -4,6 +4,7 @@ import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.disk.DurableFiles;
+import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * A data directory, locked by this process until {@link #close}. Not thread-safe.
  *
  * <pre>
- * sluicemq.format   "sluicemq data folder, format 1" and a line feed
+ * sluicemq.format   "sluicemq data folder, format N" and a line feed; N is a {@link RecordVersion}
  * log/              the journal
  * sluicemq.journal  empty; shows that a journal was created, so that a lost one is not mistaken for a new one
  * cluster/          a cluster member's identity and Raft log
@@ -52,7 +53,7 @@ public final class DataDirectory implements AutoCloseable {
     private static final String LOCK_FILE = "sluicemq.lock";
     private static final String NEW_FORMAT_FILE = FORMAT_FILE + DurableFiles.TEMP_SUFFIX;
 
-    private static final int FORMAT = 1;
+    private static final int FORMAT = RecordVersion.CURRENT.number();
     private static final String FORMAT_TEXT = "sluicemq data folder, format ";
     private static final Pattern FORMAT_PATTERN = Pattern.compile(FORMAT_TEXT + "(\\d{1,9})\\s*");
     private static final int MAX_FORMAT_BYTES = 1024;
@@ -192,9 +193,10 @@ public final class DataDirectory implements AutoCloseable {
                         + " is corrupt: expected '" + FORMAT_TEXT + FORMAT + "'" + repairHint(path));
             }
             int format = Integer.parseInt(matcher.group(1));
-            if (format != FORMAT) {
+            if (format < 1 || format > FORMAT) {
                 throw new DataDirectoryException("data directory " + path + " has format " + format
-                        + ", but this version of SluiceMQ supports only format " + FORMAT);
+                        + ", but this version of SluiceMQ reads only formats 1 to " + FORMAT
+                        + "; use the release that wrote it, or restore a backup");
             }
             return true;
         }
@@ -282,6 +284,16 @@ public final class DataDirectory implements AutoCloseable {
         channel.read(text, 0);
         String pid = new String(text.array(), 0, text.position(), StandardCharsets.US_ASCII).strip();
         return pid.matches("\\d{1,18}") ? pid : "";
+    }
+
+    /**
+     * Makes older releases refuse the directory. They would otherwise start from a checkpoint, and fail only when they
+     * read a newer message. A cluster member does not need this, because the cluster stores its record version.
+     */
+    void raiseFormat() throws IOException {
+        if (!temporary && !readLatin1(path.resolve(FORMAT_FILE)).strip().equals(FORMAT_TEXT + FORMAT)) {
+            writeFormat(path);
+        }
     }
 
     /** Writes the format file atomically and durably. */

@@ -63,6 +63,7 @@ public final class JournalLoader {
         }
         RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config);
         try {
+            dir.raiseFormat(); // after recovery, so that the older release can still use a journal that was refused
             if (!dir.isTemporary() && Files.notExists(marker)) {
                 DurableFiles.sync(dir.path()); // the journal directory must be durable before the marker
                 Files.createFile(marker);

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class DataDirectoryIT {
 
-    private static final String FORMAT = "sluicemq data folder, format 1\n";
+    private static final String FORMAT = "sluicemq data folder, format 3\n";
 
     @TempDir
     Path temp;
@@ -77,11 +77,12 @@ class DataDirectoryIT {
 
     @Test
     void shouldRejectNewerFormat() throws IOException {
-        Files.writeString(temp.resolve("sluicemq.format"), "sluicemq data folder, format 2\n");
+        Files.writeString(temp.resolve("sluicemq.format"), "sluicemq data folder, format 99\n");
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
                 .hasMessage("data directory " + temp
-                        + " has format 2, but this version of SluiceMQ supports only format 1");
+                        + " has format 99, but this version of SluiceMQ reads only formats 1 to 3;"
+                        + " use the release that wrote it, or restore a backup");
 
         assertThat(contents(temp)).hasSize(1);
     }
@@ -93,7 +94,7 @@ class DataDirectoryIT {
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
                 .hasMessage("cannot use data directory " + temp + ": " + file
-                        + " is corrupt: expected 'sluicemq data folder, format 1'");
+                        + " is corrupt: expected 'sluicemq data folder, format 3'");
 
         assertThat(contents(temp)).isEqualTo(Map.of("sluicemq.format", text));
     }

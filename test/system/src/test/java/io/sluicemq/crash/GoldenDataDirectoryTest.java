@@ -73,6 +73,11 @@ class GoldenDataDirectoryTest {
     }
 
     @Test
+    void shouldRaiseTheFormatSoThatOlderReleasesRefuseTheDirectory() {
+        assertThat(temp.resolve("data/sluicemq.format")).hasContent("sluicemq data folder, format 3");
+    }
+
+    @Test
     void shouldPassJournalVerification() throws Exception {
         Path copy = temp.resolve("copy");
         GoldenDataDirectory.unpack(ARCHIVE, copy);
