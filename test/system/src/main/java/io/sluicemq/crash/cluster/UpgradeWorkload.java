@@ -1,0 +1,312 @@
+package io.sluicemq.crash.cluster;
+
+import static io.sluicemq.crash.cluster.ClusterProcesses.REMOTE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.AMQP.BasicProperties;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.GetResponse;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.clients.JmsLibrary;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ObjectNode;
+
+/** Writes every kind of durable state in rounds 0 and 1, and verifies it after an upgrade. */
+final class UpgradeWorkload {
+
+    static final long TIMEOUT_MILLIS = 30_000;
+
+    /** The argument is the port of the linked broker. */
+    static final String CONFIG = """
+            storage: {segment-size: 4MiB}
+            auto-create-queues: false
+            limits: {producer-window-size: 128KiB, handshake-timeout: 60s}
+            users: [{name: guest, password: guest, role: administrator}]
+            address-settings: [{match: "jms.#", max-delivery-attempts: 7}]
+            declarations: [{virtual-host: /, queues: [{name: declared}]}]
+            diverts: [{name: audit, match: declared, targets: [{name: diverted}]}]
+            bridges:
+              - {name: out, urls: ["amqp://127.0.0.1:%1$d"], user: guest, password: guest, queues: [out], forward: always}
+            federations:
+              - {name: in, urls: ["amqp://127.0.0.1:%1$d"], user: guest, password: guest, queues: [in]}
+            """;
+
+    /** The limit leaves a part of the bridge's messages on each broker. */
+    static final String PEER_CONFIG = """
+            storage: {segment-size: 4MiB}
+            users: [{name: guest, password: guest, link: true}]
+            declarations: [{virtual-host: /, queues: [{name: in}, {name: out}]}]
+            address-settings: [{match: out, max-size-messages: 5, address-full-policy: block}]
+            """;
+
+    private static final String DECLARATIONS = """
+            PUT vhosts/shop {"description": "The shop", "tags": ["retail"]}
+            PUT vhost-limits/shop/max-queues {"value": 50}
+            PUT groups/staff {"tags": "monitoring"}
+            PUT group-permissions/shop/staff {"configure": "", "write": "", "read": "^orders$"}
+            PUT users/bob {"password": "bob", "tags": "", "groups": ["staff"]}
+            PUT permissions/shop/bob {"configure": "^bob", "write": "^events$", "read": "^bob"}
+            PUT topic-permissions/shop/bob {"exchange": "events", "write": "^order", "read": ""}
+            PUT user-limits/bob/max-connections {"value": 10}
+            PUT policies/%2F/short {"pattern": "^policy$", "definition": {"max-length": 2}}
+            PUT operator-policies/shop/cap {"pattern": ".*", "definition": {"max-length": 1000}}
+            PUT address-settings/ring {"max-size-messages": "2", "address-full-policy": "ring"}
+            PUT addresses/%2F/news {"routing_types": ["multicast"]}
+            PUT exchanges/shop/events {"type": "topic", "durable": true}
+            PUT exchanges/shop/all {"type": "fanout", "durable": true}
+            PUT queues/shop/orders {"arguments": {"x-queue-type": "quorum"}}
+            POST bindings/shop/e/events/e/all {"routing_key": "order.#"}
+            POST bindings/shop/e/all/q/orders {}
+            PUT queues/%2F/deep {}
+            PUT queues/%2F/priority {"arguments": {"x-max-priority": 5, "x-message-ttl": 86400000}}
+            POST bindings/%2F/e/amq.fanout/q/deep {}
+            POST bindings/%2F/e/amq.fanout/q/priority {}
+            PUT queues/%2F/prices {"arguments": {"x-last-value-key": "product"}}
+            PUT queues/%2F/failing {"arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}}
+            PUT queues/%2F/paused {}
+            POST queues/%2F/paused/pause {}
+            """;
+
+    private static final int LINK_MESSAGES = 20;
+
+    private final ClusterProcesses processes;
+    private final String node;
+    private final int perRound;
+    private final UpgradeJmsWorkload jms;
+    private final UpgradeMqttWorkload mqtt;
+    private JsonNode definitions;
+
+    UpgradeWorkload(ClusterProcesses processes, String node, int backlog) {
+        this.processes = processes;
+        this.node = node;
+        this.perRound = backlog / 2;
+        this.jms = new UpgradeJmsWorkload(processes.port(node));
+        this.mqtt = new UpgradeMqttWorkload(processes.port(node));
+    }
+
+    boolean isServed() throws Exception {
+        connect(node).close();
+        connect(REMOTE).close();
+        return request("GET", "vhosts", null).isArray();
+    }
+
+    void declare() throws Exception {
+        for (String line : DECLARATIONS.lines().toList()) {
+            String[] parts = line.split(" ", 3);
+            request(parts[0], parts[1], parts[2]);
+        }
+        for (String queue : List.of("policy", "ring", "dead", "unique", "delivered", "scheduled", "in", "ping")) {
+            request("PUT", "queues/%2F/" + queue, "{}");
+        }
+        for (JmsLibrary library : JmsLibrary.values()) {
+            for (String queue : List.of("jms." + library, "xa." + library)) {
+                request("PUT", "queues/%2F/" + queue, "{}");
+                request("POST", "bindings/%2F/e/amq.direct/q/" + queue, "{\"routing_key\": \"" + queue + "\"}");
+            }
+        }
+    }
+
+    void write(int round) throws Exception {
+        String text = "m" + round;
+        try (Connection connection = connect(node);
+                Connection peer = connect(REMOTE);
+                Connection shop = connect(node, "bob", "shop")) {
+            Channel channel = confirming(connection);
+            for (int i = round * perRound; i < (round + 1) * perRound; i++) {
+                channel.basicPublish("amq.fanout", "", persistent().priority(i % 2).build(), ("m" + i).getBytes(UTF_8));
+            }
+            for (String queue : List.of("declared", "policy", "ring", "failing", "delivered", "paused")) {
+                send(channel, "", queue, text, Map.of());
+            }
+            send(channel, "", "prices", "tea" + round, Map.of("product", "tea"));
+            send(channel, "", "prices", text, Map.of("product", text));
+            send(channel, "", "unique", text, Map.of("_AMQ_DUPL_ID", text));
+            assertThat(drain(channel, "unique")).containsExactly(text);
+            channel.basicReject(channel.basicGet("failing", false).getEnvelope().getDeliveryTag(), false);
+            channel.basicGet("delivered", false);
+            send(confirming(shop), "events", "order.new", text, Map.of());
+            Channel remote = confirming(peer);
+            for (String each : texts(IntStream.range(round * LINK_MESSAGES, (round + 1) * LINK_MESSAGES))) {
+                send(channel, "", "out", each, Map.of());
+                send(remote, "", "in", each, Map.of());
+            }
+            processes.await("the bridge forwards and the dead letter arrives",
+                    () -> remote.messageCount("out") > 0 && channel.messageCount("dead") == round + 1);
+        }
+        mqtt.write(round);
+        jms.write(round);
+    }
+
+    void recordDefinitions() throws Exception {
+        definitions = readDefinitions();
+    }
+
+    private JsonNode readDefinitions() throws Exception {
+        ObjectNode all = (ObjectNode) request("GET", "definitions", null);
+        all.removeIf(value -> !value.isContainer()); // the product's name and version
+        all.set("subscriptions", request("GET", "subscriptions?columns=name,client_id,user,topics,selector", null));
+        List<JsonNode> due = request("POST", "queues/%2F/scheduled/browse", "{\"count\": 100}").findValues("deliver_at");
+        assertThat(due).hasSize(2).noneMatch(JsonNode::isNull);
+        all.putArray("due").addAll(due);
+        return all;
+    }
+
+    void verifyDefinitions() throws Exception {
+        JsonNode now = readDefinitions();
+        assertThat(definitions.properties()).allSatisfy(kind -> assertThat(includes(now.path(kind.getKey()), kind.getValue()))
+                .as("%s are now %s", kind.getKey(), now.path(kind.getKey())).isTrue());
+    }
+
+    /** A newer release may add fields and change the order of a list. */
+    private static boolean includes(JsonNode now, JsonNode before) {
+        if (before.isObject()) {
+            return before.propertyStream().allMatch(field -> includes(now.path(field.getKey()), field.getValue()));
+        }
+        return before.isArray()
+                ? now.size() == before.size()
+                        && before.valueStream().allMatch(old -> now.valueStream().anyMatch(each -> includes(each, old)))
+                : now.equals(before);
+    }
+
+    /** Consumes the first (0) or second (1) half of each long queue. */
+    void verifyBacklog(int half) throws Exception {
+        expect(node, "deep", texts(IntStream.range(half * perRound, (half + 1) * perRound)));
+        expect(node, "priority", texts(IntStream.range(0, 2 * perRound).filter(i -> i % 2 != half)));
+    }
+
+    void verifyRoundTrip(String entry) throws Exception {
+        try (Connection connection = connect(entry)) {
+            send(confirming(connection), "", "ping", entry, Map.of());
+        }
+        expect(entry, "ping", List.of(entry));
+    }
+
+    void verifyLinks() throws Exception {
+        for (var link : Map.of("out", List.of(node, REMOTE), "in", List.of(REMOTE, node)).entrySet()) {
+            try (Connection source = connect(link.getValue().getFirst())) {
+                send(confirming(source), "", link.getKey(), "m" + 2 * LINK_MESSAGES, Map.of());
+            }
+            expect(link.getValue().getLast(), link.getKey(), texts(IntStream.rangeClosed(0, 2 * LINK_MESSAGES)));
+        }
+    }
+
+    /** Consumes the remaining messages, and publishes new ones to show that the stored rules still apply. */
+    void verifyMessages() throws Exception {
+        try (Connection connection = connect(node)) {
+            Channel channel = confirming(connection);
+            for (String queue : List.of("deep", "priority", "failing", "scheduled", "paused")) {
+                assertThat(drain(channel, queue)).as(queue).isEmpty();
+            }
+            request("POST", "queues/%2F/scheduled/deliver", "{}");
+            request("POST", "queues/%2F/paused/resume", "{}");
+            request("POST", "queues/%2F/dead/retry", "{}");
+            for (String queue : List.of("scheduled", "paused", "failing", "declared", "diverted")) {
+                expect(node, queue, List.of("m0", "m1"));
+            }
+            for (String queue : List.of("policy", "ring")) {
+                send(channel, "", queue, "m2", Map.of());
+                assertThat(drain(channel, queue)).as(queue).containsExactly("m1", "m2");
+            }
+            send(channel, "", "prices", "replacement", Map.of("product", "m0"));
+            expect(node, "prices", List.of("tea1", "m1", "replacement"));
+            for (String id : List.of("m0", "m1", "m2")) {
+                send(channel, "", "unique", id, Map.of("_AMQ_DUPL_ID", id));
+            }
+            assertThat(drain(channel, "unique")).as("duplicate IDs").containsExactly("m2");
+            assertThat(channel.basicGet("delivered", true).getEnvelope().isRedeliver()).as("redelivered").isTrue();
+        }
+        try (Connection shop = connect(node, "bob", "shop")) {
+            Channel channel = confirming(shop);
+            send(channel, "events", "order.new", "m2", Map.of());
+            assertThat(drain(channel, "orders")).containsExactly("m0", "m1", "m2");
+            assertThatThrownBy(() -> send(channel, "events", "refund", "", Map.of()))
+                    .hasStackTraceContaining("ACCESS_REFUSED");
+            assertThatThrownBy(() -> shop.createChannel().queueDelete("orders"))
+                    .hasStackTraceContaining("ACCESS_REFUSED");
+        }
+        jms.verify();
+        mqtt.verify();
+    }
+
+    /** Consumes exactly these messages from the head of a queue. */
+    private void expect(String entry, String queue, List<String> texts) throws Exception {
+        try (Connection connection = connect(entry)) {
+            Channel channel = connection.createChannel();
+            BlockingQueue<String> received = new LinkedBlockingQueue<>();
+            channel.basicQos(1000);
+            channel.basicConsume(queue, (_, message) -> received.add(new String(message.getBody(), UTF_8)), _ -> {});
+            long tag = 0;
+            for (String text : texts) {
+                assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).as(queue).isEqualTo(text);
+                if (++tag == texts.size() || received.isEmpty()) {
+                    channel.basicAck(tag, true);
+                }
+            }
+            channel.close();
+        }
+    }
+
+    private static List<String> drain(Channel channel, String queue) throws IOException {
+        List<String> texts = new ArrayList<>();
+        for (GetResponse next; (next = channel.basicGet(queue, true)) != null;) {
+            texts.add(new String(next.getBody(), UTF_8));
+        }
+        return texts;
+    }
+
+    private static List<String> texts(IntStream numbers) {
+        return numbers.mapToObj(i -> "m" + i).toList();
+    }
+
+    private static BasicProperties.Builder persistent() {
+        return new BasicProperties.Builder().deliveryMode(2);
+    }
+
+    private static void send(Channel channel, String exchange, String key, String text, Map<String, Object> headers)
+            throws Exception {
+        channel.basicPublish(exchange, key, persistent().headers(headers).build(), text.getBytes(UTF_8));
+        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+    }
+
+    private static Channel confirming(Connection connection) throws IOException {
+        Channel channel = connection.createChannel();
+        channel.confirmSelect();
+        return channel;
+    }
+
+    private Connection connect(String entry) throws Exception {
+        return connect(entry, "guest", "/");
+    }
+
+    private Connection connect(String entry, String user, String virtualHost) throws Exception {
+        var factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(processes.port(entry));
+        factory.setUsername(user);
+        factory.setPassword(user);
+        factory.setVirtualHost(virtualHost);
+        factory.setHandshakeTimeout((int) (2 * TIMEOUT_MILLIS));
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection();
+    }
+
+    private JsonNode request(String method, String path, String body) throws Exception {
+        var response = AdminSocketClient.request(
+                processes.data(node), method, "/api/" + path, body == null ? null : JsonMapper.shared().readTree(body));
+        assertThat(response.isSuccess()).as("%s %s: %s", method, path, response.json()).isTrue();
+        return response.json();
+    }
+}
