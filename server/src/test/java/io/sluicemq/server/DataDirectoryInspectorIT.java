@@ -167,7 +167,7 @@ class DataDirectoryInspectorIT {
                         "sluicemq: no journal in " + begun.resolve("log") + ": no .log file found",
                         "sluicemq: data directory " + later
                                 + " has format 99, but this version of SluiceMQ reads only formats 1 to 3;"
-                        + " use the release that wrote it, or restore a backup");
+                                + " use the release that wrote it, or restore a backup");
         assertThat(none).doesNotExist();
         assertThat(empty).isEmptyDirectory();
     }

@@ -59,7 +59,8 @@ public final class UpgradeCampaign implements Callable<Integer> {
     private int backlog;
 
     public static void main(String[] arguments) {
-        System.exit(new CommandLine(new UpgradeCampaign()).setCaseInsensitiveEnumValuesAllowed(true).execute(arguments));
+        System.exit(
+                new CommandLine(new UpgradeCampaign()).setCaseInsensitiveEnumValuesAllowed(true).execute(arguments));
     }
 
     @Override

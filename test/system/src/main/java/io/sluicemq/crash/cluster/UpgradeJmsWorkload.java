@@ -30,7 +30,8 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 /** The JMS part of {@link UpgradeWorkload}: each message format, large bodies, subscriptions and prepared XA branches. */
 final class UpgradeJmsWorkload {
 
-    private static final List<JmsLibrary> SUBSCRIBERS = List.of(JmsLibrary.AMQP10, JmsLibrary.CORE, JmsLibrary.OPENWIRE);
+    private static final List<JmsLibrary> SUBSCRIBERS =
+            List.of(JmsLibrary.AMQP10, JmsLibrary.CORE, JmsLibrary.OPENWIRE);
 
     private final int port;
     private final byte[] large = new byte[700_000];

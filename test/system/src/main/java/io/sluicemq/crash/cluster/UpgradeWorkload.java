@@ -10,8 +10,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.management.AdminSocketClient;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -158,7 +158,8 @@ final class UpgradeWorkload {
         ObjectNode all = (ObjectNode) request("GET", "definitions", null);
         all.removeIf(value -> !value.isContainer()); // the product's name and version
         all.set("subscriptions", request("GET", "subscriptions?columns=name,client_id,user,topics,selector", null));
-        List<JsonNode> due = request("POST", "queues/%2F/scheduled/browse", "{\"count\": 100}").findValues("deliver_at");
+        List<JsonNode> due =
+                request("POST", "queues/%2F/scheduled/browse", "{\"count\": 100}").findValues("deliver_at");
         assertThat(due).hasSize(2).noneMatch(JsonNode::isNull);
         all.putArray("due").addAll(due);
         return all;
@@ -166,8 +167,9 @@ final class UpgradeWorkload {
 
     void verifyDefinitions() throws Exception {
         JsonNode now = readDefinitions();
-        assertThat(definitions.properties()).allSatisfy(kind -> assertThat(includes(now.path(kind.getKey()), kind.getValue()))
-                .as("%s are now %s", kind.getKey(), now.path(kind.getKey())).isTrue());
+        assertThat(definitions.properties())
+                .allSatisfy(kind -> assertThat(includes(now.path(kind.getKey()), kind.getValue()))
+                        .as("%s are now %s", kind.getKey(), now.path(kind.getKey())).isTrue());
     }
 
     /** A newer release may add fields and change the order of a list. */
