@@ -85,6 +85,7 @@ final class JournalReader implements JournalWorkerScheduler.Step {
 
     private void serve(JournalReadRequest request) {
         int lastNearby = -1;
+        int previousBytes = 0;
         for (int i = 0; i < request.count; i++) {
             long position = request.positions[request.from + i];
             JournalSegment segment = segments.find(position);
@@ -105,9 +106,13 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                     lastNearby = lastNearby(request, i);
                 }
                 readAheadBytes = (int) (request.positions[request.from + lastNearby] - position) + MIN_READ_BYTES;
+                // A large record probably resembles the previous one, so one read can cover its header and payload.
+                readAheadBytes += previousBytes > MAX_GAP_BYTES && previousBytes < window.capacity() ? previousBytes : 0;
+                int before = request.bytes();
                 if (!readWithRetry(segment, position, request)) {
                     return;
                 }
+                previousBytes = request.bytes() - before;
             } catch (IOException e) {
                 journal.onReadFailed(e);
                 request.fail(e);

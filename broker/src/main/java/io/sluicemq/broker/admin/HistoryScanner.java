@@ -27,6 +27,7 @@ import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -124,7 +125,7 @@ final class HistoryScanner {
         HistoryCoverage coverage = new HistoryCoverage(session.loop().currentTimeMillis());
         Cursor cursor = new Cursor(history.events(), _ -> true, null);
         sections.clear();
-        readSections(cursor, "", event -> {
+        readSections(cursor, "", cursor.readAhead(), event -> {
             coverage.accept(event);
             visitor.accept(event);
         }, () -> {
@@ -133,17 +134,22 @@ final class HistoryScanner {
         });
     }
 
-    private void readSections(Cursor cursor, String after, Consumer<EventBlockReader> visitor, Runnable then) {
-        cursor.read(MAX_SLICE, slice -> new SliceVisit(slice.matches(), visitor, summary -> {
-            if (summary != 0) {
-                sections.add(new Section(after, slice.matches().getLast().id(), slice.matches().size(), summary));
-            }
-            if (slice.cursor() instanceof String next) {
-                readSections(cursor, next, visitor, then);
-            } else {
-                then.run();
-            }
-        }).run());
+    /** The journal reads each slice while the visitor has the previous one. */
+    private void readSections(Cursor cursor, String after, CompletableFuture<Slice> pending,
+            Consumer<EventBlockReader> visitor, Runnable then) {
+        var _ = pending.thenAccept(slice -> action.guarded(() -> {
+            CompletableFuture<Slice> following = slice.cursor() == null ? null : cursor.readAhead();
+            new SliceVisit(slice.matches(), visitor, summary -> {
+                if (summary != 0) {
+                    sections.add(new Section(after, slice.matches().getLast().id(), slice.matches().size(), summary));
+                }
+                if (following == null) {
+                    then.run();
+                } else {
+                    readSections(cursor, requireNonNull(slice.cursor()), following, visitor, then);
+                }
+            }).run();
+        }));
     }
 
     /** Repeats the parts of the latest {@link #forEachEvent} that have events of these messages, or of no message. */
@@ -228,7 +234,7 @@ final class HistoryScanner {
         private final @Nullable MessageFilter selector;
         private String after = "";
 
-        // The stream's loop writes these while the session waits for a slice.
+        // The stream's loop writes these while a slice is being read.
         private @Nullable MessageScan scan;
         private boolean truncated;
         private long discardedUntilMillis;
@@ -270,6 +276,13 @@ final class HistoryScanner {
                     then.accept(slice);
                 }
             });
+        }
+
+        /** Like {@link #read}. The result completes on the session's loop. */
+        private CompletableFuture<Slice> readAhead() {
+            CompletableFuture<Slice> slice = new CompletableFuture<>();
+            read(MAX_SLICE, slice::complete);
+            return slice;
         }
 
         void forEach(Consumer<Message> visitor, Runnable then) {

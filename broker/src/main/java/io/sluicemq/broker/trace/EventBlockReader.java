@@ -8,7 +8,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.HistoryEventKind;
-import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
@@ -56,26 +55,44 @@ public final class EventBlockReader {
     private static final int NUMBER_AT = 8;
     private static final HistoryEventKind[] KINDS = HistoryEventKind.values();
 
-    private final ByteBuffer block;
+    private final byte[] block;
+    private final long baseMillis;
     private final int[] offsets;
     private final @Nullable String[] texts;
+    private @Nullable MessageFormat format;
+    private int formatIndex;
     private int at;
     private int next = Long.BYTES + Character.BYTES;
 
     public EventBlockReader(byte[] bytes) {
-        this.block = ByteBuffer.wrap(bytes);
-        this.offsets = new int[block.getChar(Long.BYTES)];
+        this.block = bytes;
+        this.baseMillis = i64(0);
+        this.offsets = new int[u16(Long.BYTES)];
         this.texts = new @Nullable String[offsets.length];
         texts[0] = "";
         for (int i = 1; i < offsets.length; i++) {
             offsets[i] = next;
-            next += Character.BYTES + block.getChar(next);
+            next += Character.BYTES + u16(next);
         }
+    }
+
+    // A search mostly runs before the JVM has optimized it, and a ByteBuffer is slow until then.
+
+    private int u16(int offset) {
+        return (block[offset] & 0xFF) << 8 | (block[offset + 1] & 0xFF);
+    }
+
+    private int i32(int offset) {
+        return u16(offset) << 16 | u16(offset + Character.BYTES);
+    }
+
+    private long i64(int offset) {
+        return (long) i32(offset) << 32 | (i32(offset + Integer.BYTES) & 0xFFFF_FFFFL);
     }
 
     /** Moves to the next event, or returns false. */
     public boolean next() {
-        if (next == block.limit()) {
+        if (next == block.length) {
             return false;
         }
         at = next;
@@ -84,34 +101,34 @@ public final class EventBlockReader {
     }
 
     public HistoryEventKind kind() {
-        return KINDS[block.get(at)];
+        return KINDS[block[at]];
     }
 
     public long number() {
-        return block.getLong(at + NUMBER_AT);
+        return i64(at + NUMBER_AT);
     }
 
     public long timeMillis() {
-        return block.getLong(0) + block.getInt(at + TIME_AT);
+        return baseMillis + i32(at + TIME_AT);
     }
 
     int hop() {
-        return block.getShort(at + HOP_AT);
+        return (short) u16(at + HOP_AT);
     }
 
     private int fieldCount() {
-        return Byte.toUnsignedInt(block.get(at + COUNT_AT));
+        return Byte.toUnsignedInt(block[at + COUNT_AT]);
     }
 
     private int indexOf(int field) {
-        return field < fieldCount() ? block.getChar(at + TEXTS_AT + Character.BYTES * field) : 0;
+        return field < fieldCount() ? u16(at + TEXTS_AT + Character.BYTES * field) : 0;
     }
 
     String text(int field) {
         int index = indexOf(field);
         String text = texts[index];
         if (text == null) {
-            text = new String(block.array(), offsets[index] + Character.BYTES, block.getChar(offsets[index]), UTF_8);
+            text = new String(block, offsets[index] + Character.BYTES, u16(offsets[index]), UTF_8);
             texts[index] = text;
         }
         return text;
@@ -122,7 +139,7 @@ public final class EventBlockReader {
         for (int field = MESSAGE_ID; field <= TRACE_ID; field++) {
             int offset = offsets[indexOf(field)];
             int from = offset + Character.BYTES;
-            if (offset > 0 && keys.contains(block.array(), from, from + block.getChar(offset))) {
+            if (offset > 0 && keys.contains(block, from, from + u16(offset))) {
                 return true;
             }
         }
@@ -132,15 +149,19 @@ public final class EventBlockReader {
     /** Returns the message of a send without its body, for a selector; null if the event lacks the header. */
     public @Nullable Message message(Function<String, @Nullable MessageFormat> formats) {
         int offset = offsets[indexOf(HEADER)];
-        if (offset == 0 || !(formats.apply(text(FORMAT)) instanceof MessageFormat format)) {
+        if (formatIndex != indexOf(FORMAT)) {
+            formatIndex = indexOf(FORMAT);
+            format = formats.apply(text(FORMAT));
+        }
+        if (offset == 0 || format == null) {
             return null;
         }
         int from = offset + Character.BYTES;
-        byte[] header = Arrays.copyOfRange(block.array(), from + HEADER_PREFIX_BYTES, from + block.getChar(offset));
-        boolean durable = block.get(from + Integer.BYTES + Long.BYTES) != 0;
+        byte[] header = Arrays.copyOfRange(block, from + HEADER_PREFIX_BYTES, from + u16(offset));
+        boolean durable = block[from + Integer.BYTES + Long.BYTES] != 0;
         return new Message(format, text(EXCHANGE), text(ROUTING_KEY), List.of(), header, NO_BODY, durable, 0,
-                block.getLong(from + Integer.BYTES), null)
-                .withBody(new AbsentBody(block.getInt(from)), NO_BODY).published(timeMillis());
+                i64(from + Integer.BYTES), null)
+                .withBody(new AbsentBody(i32(from)), NO_BODY).published(timeMillis());
     }
 
     /** Gives a selector the size of a body that cannot be read. */
