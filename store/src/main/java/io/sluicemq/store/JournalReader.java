@@ -107,7 +107,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
                 }
                 readAheadBytes = (int) (request.positions[request.from + lastNearby] - position) + MIN_READ_BYTES;
                 // A large record probably resembles the previous one, so one read can cover its header and payload.
-                readAheadBytes += previousBytes > MAX_GAP_BYTES && previousBytes < window.capacity() ? previousBytes : 0;
+                readAheadBytes +=
+                        previousBytes > MAX_GAP_BYTES && previousBytes < window.capacity() ? previousBytes : 0;
                 int before = request.bytes();
                 if (!readWithRetry(segment, position, request)) {
                     return;
