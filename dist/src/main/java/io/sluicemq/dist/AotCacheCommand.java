@@ -55,6 +55,7 @@ final class AotCacheCommand implements Callable<Integer> {
                 return create(jar, temp, cache, dir.path());
             } finally {
                 Files.deleteIfExists(temp);
+                Files.deleteIfExists(Path.of(temp + ".config")); // the JVM deletes its recording only on success
             }
         } catch (AccessDeniedException e) {
             return fail("no write permission for " + jar.getParent());
@@ -70,10 +71,14 @@ final class AotCacheCommand implements Callable<Integer> {
         try (BufferedReader out = process.inputReader()) {
             String ready = out.readLine();
             process.toHandle().destroy();
-            if (ready == null || !process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS) || Files.size(temp) == 0) {
+            if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                return fail("timed out after " + TIMEOUT_SECONDS + " s; run the command again when the load is lower");
+            }
+            if (ready == null || Files.size(temp) == 0) {
                 return fail("the temporary broker did not produce an AOT cache; its log:\n" + Files.readString(log));
             }
         } finally {
+            process.descendants().forEach(ProcessHandle::destroyForcibly); // a second JVM assembles the cache
             process.destroyForcibly();
         }
         Files.setPosixFilePermissions(temp, Files.getPosixFilePermissions(jar));
