@@ -107,8 +107,7 @@ public final class ApiException extends RuntimeException {
     public static ApiException of(BrokerError error) {
         return switch (error) {
             case BrokerError.NotFound e ->
-                notFound("no " + e.kind().label() + " '" + e.name() + "'"
-                        + (e.kind() == BrokerError.Kind.VIRTUAL_HOST ? "" : in(e.virtualHost())));
+                notFound("no " + resource(e.kind(), e.name(), e.virtualHost()));
             case BrokerError.Inequivalent e ->
                 badRequest("inequivalent arg '" + e.property() + "' for " + e.kind().label() + " '" + e.name() + "'"
                         + in(e.virtualHost()) + ": received " + e.received() + " but current is " + e.current());
@@ -122,12 +121,12 @@ public final class ApiException extends RuntimeException {
             case BrokerError.NotEmpty e ->
                 badRequest("queue '" + e.queue() + "'" + in(e.virtualHost()) + " is not empty");
             case BrokerError.InvalidArgument e ->
-                badRequest("invalid arg '" + e.argument() + "' for " + e.kind().label() + " '" + e.name() + "'"
-                        + in(e.virtualHost()) + ": " + e.reason());
+                badRequest("invalid arg '" + e.argument() + "' for " + resource(e.kind(), e.name(), e.virtualHost())
+                        + ": " + e.reason());
             case BrokerError.UnknownExchangeType e -> badRequest("unknown exchange type '" + e.type() + "'");
             case BrokerError.UnsupportedByStream e -> badRequest(e.reason());
             case BrokerError.NotAllowed e ->
-                badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + ": " + e.reason());
+                badRequest(resource(e.kind(), e.name(), e.virtualHost()) + ": " + e.reason());
             case BrokerError.AccessRefused e -> forbidden(e.reason());
             case BrokerError.LoginRefused e -> unauthorized(e.reason());
             case BrokerError.IdentityInUse e -> conflict("'" + e.identity() + "' is in use" + in(e.virtualHost()));
@@ -148,6 +147,10 @@ public final class ApiException extends RuntimeException {
             case INVALID -> badRequest(error.getMessage());
             case EXISTS, NOT_CHANGEABLE -> conflict(error.getMessage());
         };
+    }
+
+    private static String resource(BrokerError.Kind kind, String name, String virtualHost) {
+        return kind.label() + " '" + name + "'" + (kind == BrokerError.Kind.VIRTUAL_HOST ? "" : in(virtualHost));
     }
 
     private static String in(String virtualHost) {
