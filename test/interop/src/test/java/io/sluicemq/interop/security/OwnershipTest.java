@@ -513,7 +513,10 @@ class OwnershipTest {
 
         channel(ANN).basicPublish("", "signed",
                 new AMQP.BasicProperties.Builder().headers(Map.of("user-id", BOSS)).build(), new byte[0]);
-        assertThat(stomp("SUBSCRIBE\ndestination:/queue/signed\nid:1")).startsWith("MESSAGE").doesNotContain(BOSS);
+        assertThat(stomp("SUBSCRIBE\ndestination:/queue/signed\nid:1").lines())
+                .startsWith("MESSAGE")
+                .filteredOn(line -> line.contains(BOSS))
+                .containsExactly("x-opt-header.user-id:" + BOSS);
     }
 
     @ParameterizedTest
