@@ -210,6 +210,7 @@ final class XaWorkload extends FeatureWorkload {
     private void onRefused(Branch branch, XaResult result) {
         if (!simulation.broker().hasFailed()) {
             boolean limited = result.description().matches(".*limit of \\d+ bytes.*")
+                    || result.description().contains("the share of message memory is exhausted")
                     || (simulation.wasDiskLimited() && result.description().contains("journal's reserve is exhausted"));
             unless(branch.state != State.COMMITTING && limited,
                     "branch %s failed while %s: %s", branch.xid, branch.state, result);
