@@ -8,6 +8,7 @@ import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.BrokerFiles;
+import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.users.UsersFileEditor;
 import java.io.BufferedReader;
 import java.io.Console;
@@ -97,6 +98,7 @@ final class UserCommand extends CommandGroup {
             BrokerFiles files = LocalBroker.files(spec, config, data);
             return edit.applyAsInt(UsersFileEditor.of(group ? AccountKind.GROUP : AccountKind.USER,
                     usersFile == null ? files.usersFile() : usersFile, files.data(),
+                    Files.notExists(files.data().resolve(DataDirectory.JOURNAL_MARKER)),
                     spec.commandLine().getOut(), spec.commandLine().getErr()));
         }
     }

@@ -3,8 +3,10 @@ package io.sluicemq.dist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Level;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.LogCapture;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -156,8 +158,14 @@ class ClusterCommandsIT {
         assertThat(local("a", 1, "cluster init")).contains("no cluster was created", "node c is unreachable");
         assertThat(initWithout("a", "c")).contains("leader a");
         assertThat(local("a", 1, "cluster can-stop b")).contains("Node b cannot stop");
-        start("c", "");
-        remote("a", "cluster add c");
+        assertThat(local("c", 0, "user add early --no-password")).contains("discards its own users");
+        try (LogCapture log = new LogCapture()) {
+            start("c", "");
+            assertThat(local("c", 0, "user add unjoined --no-password")).contains("discards its own users");
+            remote("a", "cluster add c");
+            await().atMost(Duration.ofSeconds(40)).untilAsserted(() -> assertThat(log.messages(Level.WARN))
+                    .anyMatch(line -> line.endsWith("discarded user 'early', user 'unjoined'")));
+        }
         assertThat(local("a", 1, "cluster add d")).contains("node d is not in cluster.nodes");
         awaitLeader("a");
         await().until(() -> nodes.get("c").users().find("bob").isPresent());

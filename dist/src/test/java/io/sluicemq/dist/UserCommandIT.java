@@ -55,7 +55,8 @@ class UserCommandIT {
                 .as(err.toString()).isZero();
         assertThat(out.toString()).isEqualTo("User 'ann' added in " + data.resolve("users.yaml") + ".\n"
                 + "No broker is running on " + data + "; the change applies at the next start. Use --data for"
-                + " another directory.\n");
+                + " another directory.\nA node that joins a cluster discards its own users and groups;"
+                + " for a cluster, add them after 'sluicemq cluster init'.\n");
         assertThat(user("add", "app", "--no-password", "--loopback-only")).isZero();
         assertThat(user("grant", "app", "--write", "orders.#", "--read", "regex:^orders", "--read", "news.*")).isZero();
         assertThat(user("list")).isZero();
@@ -69,6 +70,8 @@ class UserCommandIT {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("ann", "app");
             assertLogsIn(broker, "ann", "correct horse");
         }
+        assertThat(user("add", "later", "--no-password")).isZero();
+        assertThat(out.toString()).doesNotContain("joins a cluster");
     }
 
     @Test

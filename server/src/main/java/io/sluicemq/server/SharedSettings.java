@@ -198,11 +198,24 @@ final class SharedSettings {
     /** @param users empty if no user has ever been stored */
     private void load(State next, String users) {
         boolean reconfigured = reconfigures(next.stored());
+        List<String> own = replicated ? List.of() : runtime.users().storedAccounts();
         runtime.users().load(next.base().accounts(), Optional.of(users).filter(text -> !text.isEmpty()));
+        if (!own.isEmpty()) {
+            warnOfDiscardedAccounts(own);
+        }
         apply(next).forEach(each -> LogEvent.SHARED_SETTINGS_DIFFER.log(LOG, "A restart is required for: {}", each));
         replicated = true;
         if (reconfigured) {
             warnIfDifferent();
+        }
+    }
+
+    private void warnOfDiscardedAccounts(List<String> own) {
+        Set<String> kept = Set.copyOf(runtime.users().storedAccounts());
+        List<String> discarded = own.stream().filter(each -> !kept.contains(each)).toList();
+        if (!discarded.isEmpty()) {
+            LogEvent.LOCAL_USERS_DISCARDED.log(LOG, "The replicated users replace this node's own; discarded {}",
+                    String.join(", ", discarded));
         }
     }
 

@@ -49,7 +49,7 @@ public final class DataDirectory implements AutoCloseable {
     public static final String JOURNAL_DIRECTORY = "log";
 
     static final String FORMAT_FILE = "sluicemq.format";
-    static final String JOURNAL_MARKER = "sluicemq.journal";
+    public static final String JOURNAL_MARKER = "sluicemq.journal";
     private static final String LOCK_FILE = "sluicemq.lock";
     private static final String NEW_FORMAT_FILE = FORMAT_FILE + DurableFiles.TEMP_SUFFIX;
 

@@ -219,6 +219,13 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         return Optional.ofNullable(state.stored).map(UsersFile::text);
     }
 
+    /** Describes each stored user and group by its kind and name. */
+    public List<String> storedAccounts() {
+        UserSources now = state;
+        return Stream.of(AccountKind.values())
+                .flatMap(kind -> now.inFile(kind).stream().map(each -> kind.describe(each.name()))).toList();
+    }
+
     /** Replaces all users with the cluster's; {@code text} is the leader's {@link #storedText}. */
     public synchronized void load(ConfiguredAccounts configured, Optional<String> text) {
         UserSources next = new UserSources(configured, text.map(UsersFile::parse).orElse(null), state.file);

@@ -52,24 +52,31 @@ public final class UsersFileEditor {
     /** Whether an option or the configuration names the file, which may then differ from the running broker's. */
     private final boolean named;
     private final Path data;
+    private final boolean mayJoin;
     private final PrintWriter out;
     private final PrintWriter err;
 
     private UsersFileEditor(
-            AccountKind kind, UsersFile file, boolean named, Path data, PrintWriter out, PrintWriter err) {
+            AccountKind kind, UsersFile file, boolean named, Path data, boolean mayJoin, PrintWriter out,
+            PrintWriter err) {
         this.kind = kind;
         this.file = file;
         this.named = named;
         this.data = data;
+        this.mayJoin = mayJoin;
         this.out = out;
         this.err = err;
     }
 
-    /** @param usersFile null if the users are in the data directory */
+    /**
+     * @param usersFile null if the users are in the data directory
+     * @param mayJoin whether the data directory has no journal, and can therefore still join a cluster
+     */
     public static UsersFileEditor of(
-            AccountKind kind, @Nullable Path usersFile, Path data, PrintWriter out, PrintWriter err) {
+            AccountKind kind, @Nullable Path usersFile, Path data, boolean mayJoin, PrintWriter out,
+            PrintWriter err) {
         Path path = usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile;
-        return new UsersFileEditor(kind, new UsersFile(path), usersFile != null, data, out, err);
+        return new UsersFileEditor(kind, new UsersFile(path), usersFile != null, data, mayJoin, out, err);
     }
 
     /** Adds a new user with all permissions in {@code virtualHosts}. */
@@ -191,9 +198,15 @@ public final class UsersFileEditor {
         boolean member = ClusterDirectory.isMember(directory); // its users file is only a copy
         boolean shard = Files.exists(directory.resolve(LocalShard.FILE));
         try {
-            return member || shard
-                    ? send(directory, edit, done + (shard ? " on all shards." : " in the cluster."))
-                    : changeSingleBroker(done, edit);
+            if (member || shard) {
+                return send(directory, edit, done + (shard ? " on all shards." : " in the cluster."));
+            }
+            int status = changeSingleBroker(done, edit);
+            if (status == 0 && mayJoin) {
+                out.println("A node that joins a cluster discards its own users and groups;"
+                        + " for a cluster, add them after 'sluicemq cluster init'.");
+            }
+            return status;
         } catch (AdminSocketUnreachableException e) {
             return failed((shard
                     ? "changing the users of shards requires a running shard: "
