@@ -462,6 +462,11 @@ public final class CapacityAccount {
         return slowConsumer != null ? slowConsumer : describeLimit(limits.get());
     }
 
+    /** Describes the limit at which producers wait, or returns null. The usage can be below that limit. */
+    public @Nullable String reachedLimit() {
+        return hasWaiters() && slowConsumer() == null ? describeLimit(limits.get()) : null;
+    }
+
     /** Describes the slow consumer that blocks producers; null if there is none or a base limit is also reached. */
     private @Nullable String slowConsumer() {
         BaseLimits now = base.get();

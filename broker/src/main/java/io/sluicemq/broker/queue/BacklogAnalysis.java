@@ -310,7 +310,9 @@ public final class BacklogAnalysis {
         long messages = own ? now.depth() + queue.scheduled.size() : account.usedMessages();
         String suffix = (own ? "" : " of " + account.kind().label() + " " + account.name())
                 + " (policy " + limits.policy().name().toLowerCase(Locale.ROOT) + ")";
-        if (limits.policy() == AddressFullPolicy.PAGE) {
+        if (account.reachedLimit() instanceof String reached) {
+            to.add(new NextLimit(reached + suffix, 0));
+        } else if (limits.policy() == AddressFullPolicy.PAGE) {
             add(to, "page-limit-bytes", limits.pageLimitBytes(), suffix, bytes, byteGrowth);
         } else {
             add(to, "max-size-bytes", limits.maxBytes(), suffix, bytes, byteGrowth);

@@ -110,6 +110,21 @@ class BacklogAnalysisTest {
     }
 
     @Test
+    void shouldReportALimitThatBlocksAProducerAsReached() {
+        configure(AddressRule.of("q").with(AddressConfigKeys.MAX_SIZE_BYTES, 1_000_000L)
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK));
+        run(35, 1);
+        assertThat(assertIncident(BacklogCause.NO_CONSUMER, "no consumer").limit().remainingMillis()).isPositive();
+
+        for (int i = 0; i < 20; i++) {
+            client.publishesConfirmed(message("", "q", "x".repeat(50_000)));
+        }
+
+        assertThat(assertIncident(BacklogCause.NO_CONSUMER, "no consumer").limit())
+                .isEqualTo(new BacklogView.NextLimit("max-size-bytes 1000000 (policy block)", 0));
+    }
+
+    @Test
     void shouldReportAQueueWithoutConsumersUntilItStopsGrowing() {
         run(35, 1);
         assertIncident(BacklogCause.NO_CONSUMER, "no consumer");
