@@ -415,6 +415,21 @@ class BrokerCommandsIT {
     }
 
     @Test
+    void shouldReceiveFromAnOffsetOfAStream() {
+        shell.runOk("declare", "queue", "s", "-a", "x-queue-type=stream");
+        List.of("a", "b", "c").forEach(body -> shell.runOk("send", "s", body));
+        shell.runOk("declare", "queue", "q");
+        shell.runOk("send", "q", "kept");
+
+        assertThat(shell.run("receive", "s").err()).contains("is a stream", "--follow --offset first");
+        assertThat(shell.runOk("receive", "s", "--follow", "--offset=first", "--count=2").out()).isEqualTo("a\nb\n");
+        assertThat(shell.runOk("receive", "s", "--follow", "--offset=1", "--count=2").out()).isEqualTo("b\nc\n");
+        assertThat(shell.run("receive", "s", "--follow", "--offset=soon").err()).contains("expected first");
+        assertThat(shell.run("receive", "s", "--offset=1").code()).isEqualTo(2);
+        assertThat(shell.run("receive", "q", "--follow", "--offset=1", "--count=1").err()).contains("x-stream-offset");
+    }
+
+    @Test
     void shouldFollowQueueUntilCountIsReached() {
         shell.runOk("declare", "queue", "q");
         shell.runOk("send", "q", "x", "--count", "3");

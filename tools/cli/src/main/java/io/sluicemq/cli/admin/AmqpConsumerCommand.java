@@ -16,6 +16,7 @@ import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Supplier;
@@ -84,10 +85,11 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
     }
 
     /** Starts a consumer. The client thread passes each delivery, or the failure that has ended the consumer. */
-    static BlockingQueue<Supplier<Delivery>> consume(Channel channel, String queue, long max) throws IOException {
+    static BlockingQueue<Supplier<Delivery>> consume(Channel channel, String queue, long max,
+            Map<String, Object> arguments) throws IOException {
         BlockingQueue<Supplier<Delivery>> events = new LinkedBlockingQueue<>();
         channel.basicQos((int) Math.min(PREFETCH, max));
-        channel.basicConsume(queue, false,
+        channel.basicConsume(queue, false, arguments,
                 (_, delivery) -> events.add(() -> delivery),
                 _ -> events.add(failing(new RequestFailedException(404, "queue '" + queue + "' was deleted"))),
                 (_, closed) -> events.add(failing(closed)));

@@ -1,9 +1,11 @@
 package io.sluicemq.cli.admin;
 
+import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
+import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
@@ -12,6 +14,7 @@ import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -36,6 +39,7 @@ import picocli.CommandLine.Parameters;
             "  sluicemq receive orders",
             "  sluicemq receive orders --count 10 -o json",
             "  sluicemq receive orders --follow",
+            "  sluicemq receive events --follow --offset first",
             "  sluicemq receive orders.dead --outcome reject"
         })
 public final class ReceiveCommand extends AmqpConsumerCommand {
@@ -61,6 +65,10 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
     @Option(names = "--follow", description = "Keep waiting for new messages.")
     private boolean follow;
 
+    @Option(names = "--offset", paramLabel = "START",
+            description = "Start in a stream: first, last, next (default), an offset or an age such as 2h.")
+    private @Nullable String offset;
+
     @Option(names = "--outcome", paramLabel = "OUTCOME", defaultValue = "accept",
             description = "How to settle messages: ${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}).")
     private Outcome outcome;
@@ -79,6 +87,9 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
         if (follow && outcome == Outcome.REQUEUE) {
             throw usageError("--follow with --outcome requeue would redeliver forever;"
                     + " use 'sluicemq browse' to view messages without consuming them");
+        }
+        if (offset != null && !follow) {
+            throw usageError("--offset requires --follow; add --count to stop after some messages");
         }
         return connectAndRun();
     }
@@ -114,7 +125,7 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
         long max = count == null ? 1 : count;
         long received = 0;
         while (received < max) {
-            GetResponse message = channel.basicGet(queue, false);
+            GetResponse message = get(channel);
             if (message == null) {
                 break;
             }
@@ -126,6 +137,21 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
             channel.basicNack(0, true, true); // requeuing earlier would redeliver the same message
         }
         return received;
+    }
+
+    private @Nullable GetResponse get(Channel channel) throws IOException {
+        try {
+            return channel.basicGet(queue, false);
+        } catch (IOException e) {
+            // Only a stream refuses basic.get with this code.
+            if (e.getCause() instanceof ShutdownSignalException closed
+                    && closed.getReason() instanceof AMQP.Connection.Close close
+                    && close.getReplyCode() == AMQP.NOT_IMPLEMENTED) {
+                throw new RequestFailedException(400, "queue '" + queue + "' is a stream: use --follow for new"
+                        + " messages, or --follow --offset first to start with the stored ones");
+            }
+            throw e;
+        }
     }
 
     private void settle(Channel channel, Envelope envelope) throws IOException {
@@ -140,7 +166,9 @@ public final class ReceiveCommand extends AmqpConsumerCommand {
 
     private long follow(HttpApiClient api, Channel channel) throws IOException, InterruptedException {
         long max = count == null ? Long.MAX_VALUE : count;
-        BlockingQueue<Supplier<Delivery>> events = consume(channel, queue, max);
+        BlockingQueue<Supplier<Delivery>> events = consume(channel, queue, max, offset == null
+                ? Map.of()
+                : Map.of("x-stream-offset", offset.matches("\\d{1,18}") ? Long.valueOf(offset) : offset));
         long received = 0;
         boolean pauseChecked = false;
         while (received < max) {
