@@ -557,6 +557,14 @@ class BrokerCommandsIT {
     }
 
     @Test
+    void shouldMentionTheDefaultPolicyWithASizeLimit() {
+        assertThat(shell.runOk("limit", "q", "max-size-messages=1").err()).contains("pages to disk");
+        assertThat(shell.runOk("limit", "q", "max-size-messages=none").err()).doesNotContain("pages");
+        assertThat(shell.runOk("limit", "q", "max-size-bytes=1MiB", "address-full-policy=fail").err())
+                .doesNotContain("pages");
+    }
+
+    @Test
     void shouldCloseAConnectionWithAReason() throws Exception {
         Connection connection = connect();
         try (Connection other = connect()) {

@@ -2,8 +2,10 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.node.ObjectNode;
@@ -38,7 +40,16 @@ public final class AddressLimitCommand extends BrokerCommand {
             api.create(HttpApiClient.path("address-settings", match), body);
             return "limits set for " + match + ": " + limits.entrySet().stream()
                     .map(each -> each.getKey() + "=" + each.getValue())
-                    .collect(Collectors.joining(" "));
+                    .collect(Collectors.joining(" ")) + policyHint();
         });
+    }
+
+    /** The hint is conditional, because the addresses that a pattern matches can have different policies. */
+    private String policyHint() {
+        boolean limitsSize = Stream.of("max-size-bytes", "max-size-messages")
+                .anyMatch(key -> !List.of("none", "-1").contains(limits.getOrDefault(key, "none")));
+        return limitsSize && !limits.containsKey("address-full-policy")
+                ? " (by default, a full address pages to disk; address-full-policy=block blocks its producers)"
+                : "";
     }
 }
