@@ -88,6 +88,10 @@ final class HistoryFixture implements AutoCloseable {
     }
 
     JsonNode post(String path, String body) {
+        return post(http, path, body);
+    }
+
+    static JsonNode post(HttpTestClient http, String path, String body) {
         var response = http.post("/api/" + path, json(body));
         while (response.status() == 202) {
             response = http.get("/api/operations/%2F/" + response.json().path("id").asString() + "?wait=5");

@@ -90,7 +90,7 @@ class HistorySearchIT {
         fixture.http.put("/api/users/ann", json("{^password^:^secret^,^tags^:^operator^}"));
         fixture.http.put("/api/permissions/%2F/ann", json("{^configure^:^^,^write^:^^,^read^:^" + pattern + "^}"));
         try (HttpTestClient ann = new HttpTestClient(fixture.broker).as("ann", "secret")) {
-            return ann.post("/api/trace/%2F", json("{^ids^:[^" + id + "^]}")).json();
+            return HistoryFixture.post(ann, "trace/%2F", "{^ids^:[^" + id + "^]}");
         }
     }
 

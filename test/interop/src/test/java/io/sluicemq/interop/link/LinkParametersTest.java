@@ -118,7 +118,7 @@ class LinkParametersTest extends LinkedBrokers {
         }
 
         subscribers.forEach(each -> each.awaitInOrder(20));
-        assertThat(call(node, "GET", "shovels/%2F", "", 200).split("running", -1)).hasSize(16 + 1);
+        eventually(() -> assertThat(call(node, "GET", "shovels/%2F", "", 200).split("running", -1)).hasSize(16 + 1));
         eventually(() -> assertThat(node.broker.links()).flatMap(BridgeStatus::links)
                 .allMatch(link -> link.unsettled() == 0));
         for (int i : List.of(2, 5)) {
@@ -149,6 +149,8 @@ class LinkParametersTest extends LinkedBrokers {
         first.publish("q", 0, 19);
         first.channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, Arrays.copyOf(Node.body(19), 200_000));
         eventually(() -> assertThat(first.status().sent()).isEqualTo(20));
+        eventually(() -> call(first, "GET", "queues/%2F/full", "", 200));
+        first.awaitReady("full", 2);
         eventually(() -> assertThat(first.broker.links().toString()).contains("NO_CREDIT", "full"));
         assertThat(call(first, "GET", "shovels/shop", "", 200)).contains("\"in\"", "\"out\"");
         first.broker.stop();
