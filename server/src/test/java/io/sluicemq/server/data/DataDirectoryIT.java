@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -73,6 +74,26 @@ class DataDirectoryIT {
                         + " use an empty or new directory");
 
         assertThat(contents(temp)).isEqualTo(Map.of("thesis.tex", "precious"));
+    }
+
+    @Test
+    void shouldRaiseTheFormatOnlyAfterRecovery() throws IOException {
+        Path data = temp.resolve("data");
+        Path config = Files.writeString(temp.resolve("broker.yaml"), """
+                storage: {segment-size: 1MiB}
+                virtual-hosts: [/, shop]
+                declarations: [{virtual-host: shop, queues: [{name: q}]}]
+                """);
+        SluiceMQ.builder().config(config).port(0).data(data).start().close();
+        String older = "sluicemq data folder, format 1\n";
+        Path format = Files.writeString(data.resolve("sluicemq.format"), older);
+
+        assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(data).start().close())
+                .hasMessageContaining("not listed in virtual-hosts");
+        assertThat(format).hasContent(older);
+
+        SluiceMQ.builder().config(config).port(0).data(data).start().close();
+        assertThat(format).hasContent(FORMAT);
     }
 
     @Test

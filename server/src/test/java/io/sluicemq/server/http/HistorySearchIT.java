@@ -9,9 +9,13 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import io.sluicemq.store.JournalBackup;
+import java.io.DataOutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -156,6 +160,42 @@ class HistorySearchIT {
 
             sender.replay("q", "{}");
             await().atMost(Duration.ofMinutes(1)).until(() -> fixture.channel.messageCount("q") == 2);
+        }
+    }
+
+    /** Only MQTT has keys that are too long for an event. The permission matches only the stored start of this one. */
+    @Test
+    void shouldNotAuthorizeAnUnroutedMessageByItsTruncatedKey() throws Exception {
+        publishOverMqtt("open/" + "x".repeat(600) + "/secret");
+        publishOverMqtt("open/short");
+        String all = "{^selector^:^AMQSize >= 0^}";
+        fixture.http.put("/api/users/ann", json("{^password^:^secret^,^tags^:^operator^}"));
+        fixture.http.put("/api/permissions/%2F/ann", json("{^configure^:^^,^write^:^^,^read^:^.*^}"));
+
+        try (HttpTestClient ann = new HttpTestClient(fixture.broker).as("ann", "secret")) {
+            assertThat(HistoryFixture.post(ann, "trace/%2F", all).toString()).contains("open.short", "open.xxx");
+            fixture.http.put("/api/topic-permissions/%2F/ann",
+                    json("{^exchange^:^amq.topic^,^write^:^^,^read^:^open[.][a-z…]+$^}"));
+            assertThat(HistoryFixture.post(ann, "trace/%2F", all).toString()).contains("open.short")
+                    .doesNotContain("open.xxx");
+        }
+    }
+
+    private void publishOverMqtt(String topic) throws Exception {
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), fixture.broker.amqpPort())) {
+            socket.setSoTimeout(60_000);
+            var out = new DataOutputStream(socket.getOutputStream());
+            out.write(HexFormat.of().parseHex("101b00044d51545404c20000")); // CONNECT
+            for (String field : List.of("c", "guest", "guest")) {
+                out.writeUTF(field);
+            }
+            assertThat(socket.getInputStream().readNBytes(4)).asHexString().isEqualTo("20020000");
+            int length = topic.length() + 4 + 128; // with this body, the length always takes two bytes
+            out.write(new byte[] {0x32, (byte) (length | 0x80), (byte) (length >> 7)}); // PUBLISH with QoS 1
+            out.writeUTF(topic);
+            out.writeShort(1);
+            out.write(new byte[128]);
+            assertThat(socket.getInputStream().readNBytes(4)).asHexString().isEqualTo("40020001");
         }
     }
 }

@@ -93,7 +93,18 @@ public final class IdentityBroker implements AutoCloseable {
 
     /** Returns the status and the body, separated by a space. {@code authorization} may be null. */
     String get(String path, String authorization) throws IOException, InterruptedException {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(server.httpUri().orElseThrow()).resolve(path));
+        return send(HttpRequest.newBuilder(), path, authorization);
+    }
+
+    /** Like {@link #get}. The JSON has apostrophes for quotation marks. */
+    String put(String path, String authorization, String json) throws IOException, InterruptedException {
+        return send(HttpRequest.newBuilder().header("Content-Type", "application/json")
+                .PUT(HttpRequest.BodyPublishers.ofString(json.replace('\'', '"'))), path, authorization);
+    }
+
+    private String send(HttpRequest.Builder request, String path, String authorization)
+            throws IOException, InterruptedException {
+        request.uri(URI.create(server.httpUri().orElseThrow()).resolve(path));
         if (authorization != null) {
             request.header("Authorization", authorization);
         }

@@ -331,4 +331,18 @@ class OAuth2LoginTest {
                 "sluicemq_identity_provider_unverified_logins_total{provider=\"oauth2\"} 2",
                 "sluicemq_logins_refused_total 0");
     }
+
+    @Test
+    void shouldHideALinkPasswordFromALocalUserWithTheNameOfItsAuthor() throws Exception {
+        start("", "");
+        String path = "/api/parameters/federation-upstream/%2F/up";
+        String author = "Bearer " + issuer.token("olga", "admins");
+        assertThat(broker.put(path, author, "{'value': {'uri': 'amqp://u:espresso@127.0.0.1:1'}}")).startsWith("201");
+        assertThat(broker.get(path, author)).contains("espresso");
+
+        broker.reload(ACCOUNTS.replace("boss", "olga") + issuer.configuration(""));
+
+        assertThat(broker.get(path, IdentityBroker.basic("olga", "local-secret"))).contains("u:****@")
+                .doesNotContain("espresso");
+    }
 }
