@@ -207,6 +207,7 @@ class OpenWireXaReplayTest {
         send(session, OUT, "result");
         resource.recover(XAResource.TMSTARTRSCAN); // a round trip, after which no request is in flight
         reconnect(false);
+        resource.recover(XAResource.TMSTARTRSCAN); // waits for the replay, which must not include the end
         resource.end(xid, XAResource.TMSUCCESS);
 
         assertThatThrownBy(() -> resource.prepare(xid))
