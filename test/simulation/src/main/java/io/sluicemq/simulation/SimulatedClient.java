@@ -17,6 +17,7 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
@@ -128,10 +129,17 @@ final class SimulatedClient implements SessionListener {
     final class ExpectedResponse<T> implements Callback<T> {
         private final PendingCommand command;
         private final java.util.function.Consumer<T> then;
+        private Runnable onDiskFull;
 
         ExpectedResponse(String description, java.util.function.Consumer<T> then) {
             this.command = simulation.command(description + " by " + name);
             this.then = then;
+        }
+
+        /** Permits the refusal of a durable definition on a full disk. */
+        ExpectedResponse<T> orIfDiskIsFull(Runnable refused) {
+            onDiskFull = refused;
+            return this;
         }
 
         @Override
@@ -143,6 +151,12 @@ final class SimulatedClient implements SessionListener {
 
         @Override
         public void onFailure(BrokerError error) {
+            if (onDiskFull != null && simulation.diskLimited && error instanceof BrokerError.Overloaded overload
+                    && overload.resource() == Resource.JOURNAL_RESERVE) {
+                command.onResponse();
+                onDiskFull.run();
+                return;
+            }
             // A failed journal rejects requests and leaves their outcome undetermined.
             InvariantViolationError.unless(error instanceof BrokerError.Unavailable && broker.hasFailed(),
                     "%s was rejected: %s",

@@ -50,6 +50,8 @@ final class Simulation {
     private final List<SimulatedClient> peers = new ArrayList<>();
     private final List<DeferredStep> later = new ArrayList<>();
     private SimulatedBroker broker;
+    /** Whether the disk has had a limit since the last crash. */
+    boolean diskLimited;
     AccountInvariantChecker checker;
     private long step;
     private long names;
@@ -180,6 +182,7 @@ final class Simulation {
         peers.clear();
         later.clear();
         disk.crash(random, loss);
+        diskLimited = false;
         disk.setCapacityBytes(Long.MAX_VALUE);
         ledger.lostMemory();
         DrainedQueueContents contents = drained(disk.copy());
@@ -281,6 +284,7 @@ final class Simulation {
             case 2 -> disk.failWrite(1 + random.nextInt(5));
             case 3, 4 -> {
                 disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
+                diskLimited = true;
                 ledger.diskWasLimited = true;
                 afterAWhile(() -> disk.setCapacityBytes(Long.MAX_VALUE));
             }

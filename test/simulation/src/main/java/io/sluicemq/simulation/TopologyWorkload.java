@@ -3,6 +3,7 @@ package io.sluicemq.simulation;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import java.util.List;
 import java.util.Map;
 
@@ -51,16 +52,23 @@ final class TopologyWorkload {
     private void declare(QueueModel queue) {
         peer.client().topology().declareQueue(
                 new QueueSpec(queue.name, queue.durable, false, false, queue.arguments),
-                peer.new ExpectedResponse<>("the declaration of " + queue,
-                        status -> queue.existence = QueueModel.Existence.YES));
+                peer.new ExpectedResponse<QueueStatus>("the declaration of " + queue,
+                        status -> queue.existence = QueueModel.Existence.YES)
+                        .orIfDiskIsFull(() -> {
+                            InvariantViolationError.unless(queue.temporary, "%s was refused", queue);
+                            queue.existence = QueueModel.Existence.NO;
+                        }));
     }
 
     private void bind(QueueModel queue, String exchange, String key) {
         queue.changing = true;
         peer.client().topology().bind(
                 new BindingSpec(exchange, queue.name, false, key, Map.of()),
-                peer.new ExpectedResponse<>("the binding of " + queue, result -> {
+                peer.new ExpectedResponse<Void>("the binding of " + queue, result -> {
                     queue.bound = true;
+                    queue.changing = false;
+                }).orIfDiskIsFull(() -> {
+                    InvariantViolationError.unless(queue.temporary, "the binding of %s was refused", queue);
                     queue.changing = false;
                 }));
     }
