@@ -69,7 +69,8 @@ class InstalledCommandsIT {
     @Test
     @Tag("extended")
     void shouldPreferTheBrokerThatTheEnvironmentNames() throws Exception {
-        Path file = Files.writeString(root.resolve("pod.yaml"), "data: " + root.resolve("pod"));
+        Path file = Files.writeString(root.resolve("pod.yaml"),
+                "limits: {handshake-timeout: 60s}\ndata: " + root.resolve("pod"));
         Files.writeString(root.resolve("secret"), "espresso\n");
         environment.putAll(Map.of(
                 "SLUICEMQ_CONFIG", file.toString(), "SLUICEMQ_USER", "ann", "SLUICEMQ_PASSWORD_FILE", "secret"));

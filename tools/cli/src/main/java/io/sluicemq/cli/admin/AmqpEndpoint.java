@@ -35,6 +35,8 @@ import tools.jackson.databind.JsonNode;
 record AmqpEndpoint(String host, int port, boolean tls) {
 
     private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
+    /** The client allows each step half of this. A login may wait for an election or for other password checks. */
+    private static final int HANDSHAKE_TIMEOUT_MILLIS = 30_000;
     private static final int DEFAULT_PORT = 5672;
     private static final int DEFAULT_TLS_PORT = 5671;
     private static final String ENDPOINT_HINT =
@@ -109,6 +111,7 @@ record AmqpEndpoint(String host, int port, boolean tls) {
         factory.setPassword(config.password());
         factory.setVirtualHost(config.virtualHost());
         factory.setConnectionTimeout(CONNECT_TIMEOUT_MILLIS);
+        factory.setHandshakeTimeout(HANDSHAKE_TIMEOUT_MILLIS);
         factory.setAutomaticRecoveryEnabled(false);
         if (tls) {
             try {
