@@ -38,7 +38,7 @@ final class ImportedConfig {
 
     ImportedConfig() {
         // Fixes the order of the output.
-        List.of("listeners", "virtual-hosts", "users", "groups", "limits", "storage", "auto-create-queues", "stomp",
+        List.of("listeners", "virtual-hosts", "users", "groups", "limits", "storage", "stomp",
                 "address-settings", "topics", "virtual-host-limits", "declarations", "diverts",
                 "virtual-topics", "bridges", "federations")
                 .forEach(root::at);
