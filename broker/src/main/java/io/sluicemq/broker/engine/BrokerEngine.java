@@ -374,6 +374,11 @@ public final class BrokerEngine implements BridgeBroker {
         store.recovery().clear();
     }
 
+    /** Starts a checkpoint ahead of its schedule. Sessions may continue. */
+    public void checkpoint() {
+        homeLoop().execute(() -> checkpoints.checkpointNow(() -> {}));
+    }
+
     /**
      * Waits for waiting journal writes, then writes a checkpoint to shorten the next recovery. All sessions must be
      * closed first. The loops may stop once the future completes.

@@ -39,6 +39,8 @@ public final class HistoryStreams implements TopologyListener {
     /** The recovered histories that have yet to record the restart. */
     private List<MessageHistory> recovered = List.of();
 
+    private boolean stopped;
+
     HistoryStreams(VirtualHost host) {
         this.host = host;
     }
@@ -70,6 +72,10 @@ public final class HistoryStreams implements TopologyListener {
         }
         recovered.forEach(each -> recorder().mark(each, HistoryEventKind.RESTARTED));
         recovered = List.of();
+        if (stopped) {
+            stopped = false;
+            catalog().all().forEach(each -> recorder().mark(each, HistoryEventKind.RESUMED));
+        }
         List<QueueSpec> wanted = host.settings().histories().stream()
                 .flatMap(each -> Stream.of(each.messageStream(), each.eventStream())).toList();
         publish();
@@ -135,6 +141,7 @@ public final class HistoryStreams implements TopologyListener {
         }
         return flush().thenCompose(complete -> BatchedLoopQuery.query(host.home().loop, () -> {
             if (complete && recovered.isEmpty()) {
+                stopped = true;
                 catalog().all().forEach(each -> recorder().mark(each, HistoryEventKind.STOPPED));
             }
             return complete;

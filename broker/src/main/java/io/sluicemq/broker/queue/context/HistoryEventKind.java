@@ -24,7 +24,9 @@ public enum HistoryEventKind {
     STOPPED,
     RESTARTED,
     /** Events have been omitted. */
-    GAP;
+    GAP,
+    /** A move was cancelled after {@link #STOPPED}, so a crash can lose events again. */
+    RESUMED;
 
     /** The reason of an {@link #ENQUEUED} event whose message does not survive a restart. */
     public static final String TRANSIENT = "transient";

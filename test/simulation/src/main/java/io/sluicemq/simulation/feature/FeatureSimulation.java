@@ -180,7 +180,7 @@ public final class FeatureSimulation {
             case 7, 8 -> disk.setCapacityBytes(Long.MAX_VALUE);
             case 9, 10, 11 -> verify();
             case 16, 17 -> move();
-            default -> broker().engine.finalCheckpoint();
+            default -> broker().engine.checkpoint();
         }
     }
 
