@@ -1,6 +1,7 @@
 package io.sluicemq.crash.cluster;
 
 import java.util.List;
+import java.util.Map;
 
 /** One connection of a client library. */
 interface HistoryClient {
@@ -31,6 +32,14 @@ interface HistoryClient {
     /** Whether the name is that of a queue which must keep the order of each producer's connection. */
     static boolean isOrdered(String name) {
         return name.startsWith(ORDERED);
+    }
+
+    /**
+     * A client can reconnect before the broker has noticed the loss of its former connection, which still holds the
+     * older messages. An ordered queue therefore has a single active consumer.
+     */
+    static Map<String, Object> argumentsOf(String queue) {
+        return isOrdered(queue) ? Map.of("x-single-active-consumer", true) : Map.of();
     }
 
     /** Returns the user name that selects a virtual host for an anonymous client; null for the default. */

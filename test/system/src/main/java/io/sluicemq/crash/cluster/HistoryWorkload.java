@@ -114,7 +114,7 @@ final class HistoryWorkload implements AutoCloseable {
             try (Connection connection = CrashLoadClient.connect(cluster.port("a"), profile.virtualHost())) {
                 Channel channel = connection.createChannel();
                 for (Map.Entry<String, List<String>> queue : queues().entrySet()) {
-                    channel.queueDeclare(queue.getKey(), true, false, false, null);
+                    channel.queueDeclare(queue.getKey(), true, false, false, HistoryClient.argumentsOf(queue.getKey()));
                     for (String exchange : HistoryClient.EXCHANGES) {
                         for (String key : queue.getValue()) {
                             channel.queueBind(queue.getKey(), exchange, key);

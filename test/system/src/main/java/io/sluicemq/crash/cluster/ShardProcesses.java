@@ -77,7 +77,8 @@ final class ShardProcesses {
                     key -> bindings.add(Map.of("source", exchange, "queue", queue, "routing-key", key))));
         }
         return Map.of("virtual-host", virtualHost, "bindings", bindings,
-                "queues", queues.keySet().stream().map(name -> Map.of("name", name)).toList());
+                "queues", queues.keySet().stream()
+                        .map(name -> Map.of("name", name, "arguments", HistoryClient.argumentsOf(name))).toList());
     }
 
     /** The names sort on both sides of {@link #GROUP}, so the cluster both dials and accepts connections. */
