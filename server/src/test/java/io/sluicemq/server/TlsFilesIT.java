@@ -84,7 +84,7 @@ class TlsFilesIT {
                 http:
                   enabled: true
                   port: 0
-                  request-timeout: 1s
+                  request-timeout: 5s
                   tls:
                     certificate: '%s'
                     key: '%s'
@@ -134,7 +134,7 @@ class TlsFilesIT {
             byte[] request =
                     "HEAD /health/live HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".getBytes(StandardCharsets.US_ASCII);
             byte[] response = new byte[8192];
-            for (long begun = System.nanoTime(); System.nanoTime() - begun < 1_200_000_000L;) {
+            for (long begun = System.nanoTime(); System.nanoTime() - begun < 5_500_000_000L;) {
                 socket.getOutputStream().write(request);
                 assertThat(socket.getInputStream().read(response)).isPositive();
             }
