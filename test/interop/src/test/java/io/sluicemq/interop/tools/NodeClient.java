@@ -3,8 +3,10 @@ package io.sluicemq.interop.tools;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.concurrent.TimeUnit;
 
 /** Node.js client libraries, installed once into the build directory by npm. */
@@ -31,12 +33,21 @@ enum NodeClient {
     synchronized Path installed() throws IOException, InterruptedException {
         Path dir = Path.of("target", name + "-" + version);
         ExternalClientProcess.assumeInstalled("node", "nodejs");
-        Path modules = dir.resolve("node_modules");
-        if (!Files.isRegularFile(modules.resolve(name).resolve("package.json"))) {
+        Files.createDirectories(dir);
+        // Several test JVMs share the directory, and npm writes package.json before the package is complete.
+        try (FileChannel lock =
+                FileChannel.open(dir.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            lock.lock();
+            return installOnce(dir);
+        }
+    }
+
+    private Path installOnce(Path dir) throws IOException, InterruptedException {
+        Path complete = dir.resolve("complete");
+        if (!Files.isRegularFile(complete)) {
             ExternalClientProcess.assumeInstalled("npm", "npm");
             String missing = ExternalClientProcess.missing(name + " " + version + " from the npm registry", "npm");
             assumeTrue(!unavailable, missing);
-            Files.createDirectories(dir);
             Process npm = new ProcessBuilder("npm", "install", "--no-audit", "--no-fund", "--no-save",
                     "--fetch-retries=0",
                     "--ignore-scripts", "--prefix", dir.toString(), name + "@" + version).redirectErrorStream(true)
@@ -45,7 +56,8 @@ enum NodeClient {
             npm.destroyForcibly();
             unavailable = !ended || npm.exitValue() != 0;
             assumeTrue(!unavailable, missing);
+            Files.createFile(complete);
         }
-        return modules.toAbsolutePath();
+        return dir.resolve("node_modules").toAbsolutePath();
     }
 }
