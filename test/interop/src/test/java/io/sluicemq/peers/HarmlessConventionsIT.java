@@ -55,6 +55,8 @@ class HarmlessConventionsIT {
                 case "x-queue-mode" -> "lazy";
                 case "x-ha-policy" -> "all";
                 case "x-queue-master-locator", "x-queue-leader-locator" -> "client-local";
+                case "x-stream-max-segment-size-bytes" -> 1_000_000L;
+                case "x-stream-filter-size-bytes" -> 32L;
                 case "x-internal-purpose" -> "federation";
                 case "x-cancel-on-ha-failover", "x-recent-history-no-store" -> true;
                 case "_AMQ_ORIG_ROUTING_TYPE" -> (byte) 0;
