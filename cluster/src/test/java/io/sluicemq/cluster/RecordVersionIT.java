@@ -7,10 +7,12 @@ import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A rolling upgrade to a record version that only this test defines. */
+@Tag("full")
 class RecordVersionIT {
     private static final int CURRENT = RecordVersion.CURRENT.number();
     private static final int NEXT = CURRENT + 1;

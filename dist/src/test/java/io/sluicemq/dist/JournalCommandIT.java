@@ -14,10 +14,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs {@code sluicemq journal} from the built archive on the golden journal of format 1. */
+@Tag("full")
 class JournalCommandIT {
 
     private static final Path GOLDEN = Path.of("../test/system/src/test/resources/io/sluicemq/crash/folder-1.zip");

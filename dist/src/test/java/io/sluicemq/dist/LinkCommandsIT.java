@@ -14,10 +14,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Operates a bridge between two brokers through the command line and HTTP. */
+@Tag("full")
 class LinkCommandsIT {
 
     private static final String PEER = """

@@ -31,12 +31,14 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** TLS handshakes and certificate files. {@link TcpListenerIT} covers data transfer over TLS. */
+@Tag("full")
 class TlsServerContextIT {
 
     private static final ListenerOptions OPTIONS = ListenerOptions.of("127.0.0.1", 0);

@@ -60,10 +60,12 @@ import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** One follower, and a gRPC client that plays its leader. */
+@Tag("full")
 class ConsensusPortIT implements RaftEvents, ReplicaListener {
     private static final String LEADER = "b@1";
     private static final Duration TIMEOUT = Duration.ofMinutes(1);

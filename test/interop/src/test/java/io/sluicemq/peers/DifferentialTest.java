@@ -19,6 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The short form of {@code test/run differential}, and tests of its verdicts. */
+@Tag("full")
 class DifferentialTest {
 
     private static final String HEADING = "## Differences in delivery\n";
@@ -26,7 +27,6 @@ class DifferentialTest {
             List.of(JmsProgram.Mode.AUTO, JmsProgram.Mode.AUTO),
             JmsProgram.generate(ComparedClient.OPENWIRE, 1).steps());
 
-    @Tag("full")
     @ParameterizedTest
     @EnumSource
     void shouldBehaveLikeTheClientsOwnBroker(ComparedClient client) {

@@ -8,6 +8,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Verifies that the simulation detects deliberately injected bugs. */
+@Tag("full")
 class SeededBugTest {
 
     private static final long STEPS = 2000;

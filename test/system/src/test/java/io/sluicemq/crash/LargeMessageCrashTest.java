@@ -24,6 +24,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Artemis leaked large-message data after a crash or client disconnect (ARTEMIS-4193, ARTEMIS-4233). Use
  * {@code -Dcrash.large.messages=50 -Dcrash.large.mebibytes=20} for the reported scale.
  */
+@Tag("full")
 class LargeMessageCrashTest {
 
     private static final int MESSAGES = Integer.getInteger("crash.large.messages", 16);

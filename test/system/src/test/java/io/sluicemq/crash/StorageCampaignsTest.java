@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** Short runs of the corruption and backup campaigns. */
+@Tag("full")
 class StorageCampaignsTest {
 
     private final ByteArrayOutputStream printed = new ByteArrayOutputStream();

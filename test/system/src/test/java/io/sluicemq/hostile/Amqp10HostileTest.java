@@ -31,9 +31,11 @@ import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Hostile AMQP 1.0 clients get an error without affecting others, leaking resources or causing stack traces. */
+@Tag("full")
 class Amqp10HostileTest {
 
     private LeakCheckedBroker broker = new LeakCheckedBroker();

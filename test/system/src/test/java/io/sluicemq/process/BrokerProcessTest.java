@@ -5,8 +5,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.testkit.Checkout;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("full")
 class BrokerProcessTest {
 
     /** The launcher omits its heap options for a user who sets a heap size, but a test's size must not remove them. */

@@ -11,7 +11,9 @@ import io.sluicemq.protocol.common.DamagedInputContract;
 import io.sluicemq.protocol.common.InMemoryBroker.Connection;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 
+@Tag("full")
 class CoreDamagedInputIT extends DamagedInputContract {
     @Override
     protected ProtocolProvider provider() {

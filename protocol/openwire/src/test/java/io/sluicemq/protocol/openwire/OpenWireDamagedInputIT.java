@@ -12,7 +12,9 @@ import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
 import io.sluicemq.protocol.openwire.codec.PrimitiveCodec;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 
+@Tag("full")
 class OpenWireDamagedInputIT extends DamagedInputContract {
     @Override
     protected ProtocolProvider provider() {

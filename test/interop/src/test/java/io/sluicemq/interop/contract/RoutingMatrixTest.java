@@ -41,6 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
  * that it reaches must get one if it is anycast and both if it is multicast.
  */
 @Timeout(300)
+@Tag("full")
 class RoutingMatrixTest {
 
     private enum Creation {
@@ -137,14 +138,12 @@ class RoutingMatrixTest {
     }
 
     @Test
-    @Tag("full")
     void shouldRouteTheWholeMatrix() throws Exception {
         verify(cells(List.of(Creation.values()), CLIENTS), producers(CLIENTS));
     }
 
     /** Artemis must give the same results as the model, which the other tests require of SluiceMQ. */
     @Test
-    @Tag("full")
     void shouldExpectWhatArtemisDoes() throws Exception {
         // Artemis does not let an AMQP 1.0 client add a second routing type, which JMS clients of other brokers need.
         List<Cell> cells = cells(List.of(Creation.IMPORT, Creation.CORE, Creation.FIRST_USE), CLIENTS.subList(0, 2))

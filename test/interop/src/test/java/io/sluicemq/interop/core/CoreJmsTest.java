@@ -31,12 +31,14 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The features of the Core JMS clients that the contract suite does not cover. */
+@Tag("full")
 class CoreJmsTest extends CoreTestBase {
     @BeforeEach
     void startBroker() throws IOException {

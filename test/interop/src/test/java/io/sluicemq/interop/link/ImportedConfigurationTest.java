@@ -35,12 +35,14 @@ import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.protonj2.client.Client;
 import org.apache.qpid.protonj2.client.ConnectionOptions;
 import org.apache.qpid.protonj2.client.Message;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Brokers that run the output of {@code sluicemq import} behave as the documents of the source brokers describe. */
+@Tag("full")
 class ImportedConfigurationTest extends LinkedBrokers {
 
     private String imported(String source) throws IOException {

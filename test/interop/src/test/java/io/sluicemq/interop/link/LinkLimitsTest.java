@@ -17,6 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A limit that one message or queue reaches loses nothing and leaves the other messages and queues flowing. */
+@Tag("full")
 class LinkLimitsTest extends LinkedBrokers {
 
     private static final String STATIC = "queues: [q, other], forward: always";
@@ -172,7 +173,6 @@ class LinkLimitsTest extends LinkedBrokers {
 
     @ParameterizedTest
     @ValueSource(strings = {"max-publish-rate", "max-dispatch-rate"})
-    @Tag("full")
     void shouldKeepOtherQueuesFlowingBesideARateLimit(String key) throws Exception {
         String limit = "address-settings: [{match: q, " + key + ": 1}]\n";
         boolean onSender = key.equals("max-dispatch-rate");

@@ -12,6 +12,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Heartbeats at the minimum interval of one second. */
 @ExtendWith(InteropExtension.class)
 @Timeout(60)
+@Tag("full")
 class HeartbeatsTest {
 
     @Test

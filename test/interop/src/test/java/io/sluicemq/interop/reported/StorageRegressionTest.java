@@ -23,6 +23,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Regression tests for paging and recovery. Each test restarts embedded brokers on one data directory. Cases that need
  * a killed process are in the crash tests.
  */
+@Tag("full")
 class StorageRegressionTest {
 
     private static final int SEGMENT_BYTES = 1 << 20;

@@ -32,6 +32,7 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
+@Tag("full")
 class SlowConsumerRegressionTest {
 
     private static final Duration PERIOD = Duration.ofMillis(200);

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The three versions on the wire, malformed input, and clients that close without waiting. */
+@Tag("full")
 class StompFramingTest extends StompTestBase {
 
     @Test
@@ -62,7 +63,6 @@ class StompFramingTest extends StompTestBase {
     }
 
     @Test
-    @Tag("full")
     void shouldSendHeartbeatsAndCloseASilentClient() throws Exception {
         Socket silent = dial(CONNECT.replace("\n\n", "\nheart-beat:10,0\n\n"));
         Socket listening = dial(CONNECT.replace("\n\n", "\nheart-beat:0,10\n\n"));
@@ -139,7 +139,6 @@ class StompFramingTest extends StompTestBase {
     }
 
     @Test
-    @Tag("full")
     void shouldReportAnErrorWhileACommitIsBlocked() throws Exception {
         String full = lab.queue();
         lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.BLOCK));
@@ -168,7 +167,6 @@ class StompFramingTest extends StompTestBase {
 
     /** The fixture checks that the connection and the body are released. */
     @Test
-    @Tag("full")
     void shouldReleaseAConsumerThatClosesWithinALargeBody() throws Exception {
         String queue = lab.queue();
         connect().send("/queue/" + queue, "x".repeat(16 << 20));
@@ -189,7 +187,6 @@ class StompFramingTest extends StompTestBase {
     }
 
     @Test
-    @Tag("full")
     void shouldDeferTheBlockedMessagesOfAClientThatHasClosed() throws Exception {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).addressSettings(
                 AddressOptions.match("full").maxSizeMessages(2).fullPolicy(AddressFullPolicy.BLOCK)).start()) {
@@ -231,7 +228,6 @@ class StompFramingTest extends StompTestBase {
     }
 
     @Test
-    @Tag("full")
     void shouldPublishElsewhereWhileACommitIsBlocked() throws Exception {
         String full = lab.queue();
         lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.BLOCK));

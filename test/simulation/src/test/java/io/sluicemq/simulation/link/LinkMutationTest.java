@@ -9,6 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Removes each rule of the exactly-once protocol from the broker, and verifies that the simulation detects it. */
+@Tag("full")
 class LinkMutationTest {
 
     private static final int MAX_SEEDS = 300;

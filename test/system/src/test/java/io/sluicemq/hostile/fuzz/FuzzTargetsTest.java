@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Base64;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs the fuzz targets without Jazzer: their seeds, a few fixed mutations, and the inputs of past findings. */
+@Tag("full")
 class FuzzTargetsTest {
 
     private static final int MUTATIONS = 5;
