@@ -55,7 +55,7 @@ public final class LoopBodyStore implements BodyStore {
     final LoopMemoryTracker memory;
     private final Consumer<Runnable> whenDurable;
     private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
-    private final SequencedSet<ChunkWriter> waiting = new LinkedHashSet<>();
+    private final WriterWaitQueue waiting = new WriterWaitQueue();
     /** The writers whose connections have reached their share of the disk. */
     private final SequencedSet<ChunkWriter> limited = new LinkedHashSet<>();
     /** The bytes that each virtual host has written in this round. */
@@ -236,7 +236,7 @@ public final class LoopBodyStore implements BodyStore {
     public void resumeWriters() {
         Set<String> served = new HashSet<>();
         int resumed = 0;
-        for (ChunkWriter writer : List.copyOf(waiting)) {
+        for (ChunkWriter writer : waiting.candidates(WRITERS_PER_ROUND)) {
             boolean hasTurn = served.add(writer.virtualHost())
                     || (resumed < WRITERS_PER_ROUND && !journal.isBacklogged());
             if (waiting.contains(writer) && writer.isLimited()) {
