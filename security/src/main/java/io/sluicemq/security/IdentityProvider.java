@@ -5,6 +5,7 @@ import io.sluicemq.api.users.IdentityProviderStatus.ConsoleLogin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogSanitizer;
 import java.io.IOException;
+import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -36,6 +37,11 @@ public abstract class IdentityProvider {
 
         /** Returns the time between the starts of two calls of {@link IdentityProvider#check}. */
         Duration checkInterval();
+
+        /** Returns the configured CA certificates; empty if the provider trusts those of the JVM. */
+        default List<X509Certificate> trusted() {
+            return List.of();
+        }
 
         /** @param virtualHosts supplies the names of the current virtual hosts */
         IdentityProvider open(Supplier<List<String>> virtualHosts);

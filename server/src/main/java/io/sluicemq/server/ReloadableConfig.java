@@ -96,6 +96,8 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
             if (shards != null) {
                 add.accept("shards", shards.tls());
             }
+            identityProviders.forEach(provider -> TlsFiles.expiry(List.of(), provider.trusted())
+                    .ifPresent(expiry -> all.put(provider.name(), expiry)));
             return Map.copyOf(all);
         }
     }
