@@ -20,9 +20,8 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterEach;
@@ -158,14 +157,15 @@ class LdapLoginTest {
 
     @Test
     void shouldServeOthersWhileTheDirectoryDoesNotRespond() throws Exception {
-        try (TcpProxy proxy = TcpProxy.to(directory.server.getListenPort());
-                ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+        try (TcpProxy proxy = TcpProxy.to(directory.server.getListenPort())) {
             start(TestDirectory.section(SEARCH + "timeout: 1m, check-interval: 100ms,",
                     "ldap://127.0.0.1:" + proxy.port()) + "limits: {max-login-failures: 1, handshake-timeout: 1m}");
             Connection open = broker.connect("lea", PASSWORD);
             proxy.partition(true, true);
             Callable<Connection> login = () -> broker.connect("max", PASSWORD);
-            List<Future<Connection>> waiting = Stream.generate(() -> threads.submit(login)).limit(20).toList();
+            // Virtual threads would share their few carrier threads with the embedded broker's logins and requests.
+            List<FutureTask<Connection>> waiting = Stream.generate(() -> new FutureTask<>(login)).limit(20).toList();
+            waiting.forEach(Thread.ofPlatform().daemon()::start);
             eventually(() -> assertThat(broker.metrics()).contains("pending_logins{provider=\"ldap\"} 20"));
 
             broker.connect("boss", "local-secret");
@@ -227,6 +227,7 @@ class LdapLoginTest {
                 broker.reload(ACCOUNTS
                         + TestDirectory.section(keys + "ca: '" + certificates.certificate("ca") + "',", url));
                 assertThat(whoami("lea")).as(listener + host).startsWith(listener.endsWith("right") ? "200" : "503");
+                eventually(() -> assertThat(broker.metrics()).contains("expiry_timestamp_seconds{section=\"ldap\"}"));
                 broker.reload(ACCOUNTS + TestDirectory.section(keys, url));
                 assertThat(whoami("lea")).as("an unknown CA").startsWith("503");
             }
