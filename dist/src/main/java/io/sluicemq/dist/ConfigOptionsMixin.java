@@ -53,6 +53,6 @@ final class ConfigOptionsMixin {
     int inspect(ToIntFunction<ServeOptions> inspection) throws InterruptedException {
         ServeOptions options = options();
         InstalledService service = LocalBroker.readableService(command, options.config(), data);
-        return service == null ? inspection.applyAsInt(options) : service.repeat(command);
+        return service == null ? inspection.applyAsInt(options) : service.repeat(command, options.config());
     }
 }

@@ -45,6 +45,15 @@ record InstalledService(Path root) {
         return workingDirectory().resolve("sluicemq.yaml");
     }
 
+    /** Returns whether a path names the service's configuration, also if it is relative or a link. */
+    boolean isConfig(Path file) {
+        try {
+            return Files.isSameFile(file, config());
+        } catch (IOException unreadable) {
+            return false; // the command reports this when it reads the file
+        }
+    }
+
     Path data() {
         return root.resolve("var/lib/sluicemq");
     }
@@ -71,11 +80,20 @@ record InstalledService(Path root) {
         return variables;
     }
 
-    /** Repeats a command in a process with the service's working directory and heap size. Returns its exit code. */
-    int repeat(CommandSpec command) throws InterruptedException {
+    /**
+     * Repeats a command in a process with the service's working directory and heap size. Returns its exit code.
+     *
+     * @param config the service's configuration as the command names it, or null
+     */
+    int repeat(CommandSpec command, @Nullable Path config) throws InterruptedException {
         PrintWriter err = command.commandLine().getErr();
         ProcessBuilder builder = new ProcessBuilder(root.resolve(HOME).resolve("bin/sluicemq").toString());
-        builder.command().addAll(command.root().commandLine().getParseResult().expandedArgs());
+        for (String argument : command.root().commandLine().getParseResult().expandedArgs()) {
+            // A relative path would name another file in the new working directory.
+            String option = argument.startsWith("--config=") ? "--config=" : "";
+            boolean namesConfig = Path.of(argument.substring(option.length())).equals(config);
+            builder.command().add(namesConfig ? option + config() : argument);
+        }
         builder.environment().putAll(environment(err));
         try {
             return builder.directory(workingDirectory().toFile()).inheritIO().start().waitFor();

@@ -26,7 +26,7 @@ final class LocalBroker {
             return null;
         }
         InstalledService service = InstalledService.find();
-        return service != null && (config == null || config.equals(service.config())) ? service : null;
+        return service != null && (config == null || service.isConfig(config)) ? service : null;
     }
 
     /** Like {@link #service}, for a command that reads the service's configuration. */
@@ -56,7 +56,7 @@ final class LocalBroker {
     /** Like {@link #data}, for a command that creates files there, which the broker could not open if root owned them. */
     static Path dataToModify(CommandSpec command, @Nullable Path option) throws IOException {
         Path data = data(command, option);
-        if (option == null && System.getProperty("user.name").equals("root") && Files.exists(data)) {
+        if (System.getProperty("user.name").equals("root") && Files.exists(data)) {
             String owner = Files.getOwner(data).getName();
             if (!owner.equals("root")) {
                 throw new ParameterException(command.commandLine(),

@@ -6,10 +6,12 @@ import io.sluicemq.server.SluiceMQ;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the command line without options, in the layout of the Debian package and with the variables of the image. */
@@ -63,7 +65,20 @@ class InstalledCommandsIT {
         assertThat(root.resolve("copy/users.yaml")).hasSameBinaryContentAs(config.resolveSibling("u.yaml"));
 
         Files.writeString(variables, "SLUICEMQ_JAVA_OPTS=-Xmx128m");
-        assertThat(run(2, "config check " + config)).contains("message-memory");
+        Files.createSymbolicLink(root.resolve("link.yaml"), config);
+        for (String file : List.of(config.toString(), "etc/sluicemq/sluicemq.yaml", "--config=link.yaml")) {
+            assertThat(run(2, "config check " + file)).contains("message-memory");
+        }
+    }
+
+    @Test
+    @EnabledIfSystemProperty(named = "user.name", matches = "root")
+    void shouldRefuseToWriteAsRootIntoTheDirectoryOfAnotherUser() throws Exception {
+        Files.setOwner(data, data.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName("nobody"));
+        for (String command : List.of("journal repair", "journal repair " + data,
+                "cluster force-recover --yes --data " + data)) {
+            assertThat(run(2, command)).contains("sudo -u nobody");
+        }
     }
 
     @Test
