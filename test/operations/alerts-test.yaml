@@ -177,6 +177,9 @@ tests:
       - {series: 'jvm_gc_collection_seconds_sum{instance="bad",gc="ZGC Major Cycles"}', values: 0+0x20}
       - {series: 'jvm_gc_collection_seconds_sum{instance="good",gc="ZGC Major Pauses"}', values: 0+5x20}
       - {series: 'jvm_gc_collection_seconds_sum{instance="good",gc="ZGC Major Cycles"}', values: 0+30x20}
+      - {series: 'jvm_gc_collection_seconds_sum{instance="database",gc="G1"}', values: 0+30x20}
+      - {series: 'sluicemq_start_time_seconds{instance="bad"}', values: 1+0x20}
+      - {series: 'sluicemq_start_time_seconds{instance="good"}', values: 1+0x20}
     promql_expr_test:
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQGarbageCollection",instance="bad"}', value: 1}]}
   - name: FileDescriptorsLow
@@ -186,6 +189,10 @@ tests:
       - {series: 'process_max_fds{instance="bad"}', values: 100+0x20}
       - {series: 'process_open_fds{instance="good"}', values: 59+0x20}
       - {series: 'process_max_fds{instance="good"}', values: 100+0x20}
+      - {series: 'process_open_fds{instance="database"}', values: 99+0x20}
+      - {series: 'process_max_fds{instance="database"}', values: 100+0x20}
+      - {series: 'sluicemq_start_time_seconds{instance="bad"}', values: 1+0x20}
+      - {series: 'sluicemq_start_time_seconds{instance="good"}', values: 1+0x20}
     promql_expr_test:
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQFileDescriptorsLow",instance="bad"}', value: 1}]}
   - name: Down, one of two brokers is killed
@@ -350,6 +357,25 @@ tests:
       - {series: 'sluicemq_cluster_elections_total{instance="good"}', values: 1+0x17 2 3 4}
     promql_expr_test:
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQClusterFrequentElections",instance="bad"}', value: 1}]}
+  - name: TargetsMissing, service discovery removes a broker
+    interval: 1m
+    input_series:
+      - {series: 'up{job="reduced",instance="a"}', values: 1+0x80}
+      - {series: 'sluicemq_start_time_seconds{job="reduced",instance="a"}', values: 1+0x80}
+      - {series: 'up{job="reduced",instance="b"}', values: 1+0x70 stale}
+      - {series: 'sluicemq_start_time_seconds{job="reduced",instance="b"}', values: 1+0x70 stale}
+      - {series: 'up{job="empty",instance="c"}', values: 1+0x70 stale}
+      - {series: 'sluicemq_start_time_seconds{job="empty",instance="c"}', values: 1+0x70 stale}
+      - {series: 'up{job="replaced",instance="d"}', values: 1+0x70 stale}
+      - {series: 'sluicemq_start_time_seconds{job="replaced",instance="d"}', values: 1+0x70 stale}
+      - {series: 'up{job="replaced",instance="e"}', values: _x72 1+0x8}
+      - {series: 'sluicemq_start_time_seconds{job="replaced",instance="e"}', values: _x72 1+0x8}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="SluiceMQTargetsMissing",job="reduced"}', value: 1}
+          - {labels: '{alertname="SluiceMQTargetsMissing",job="empty"}', value: 1}
   - name: TargetsMissing
     interval: 1m
     input_series:

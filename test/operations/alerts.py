@@ -22,7 +22,7 @@ PERSISTENT = pika.BasicProperties(delivery_mode=2)
 def shortened(rules):
     """Divides the windows, the pending periods and the thresholds of at least a minute by SPEEDUP."""
     units = {"s": 1, "m": 60, "h": 3600}
-    rules = re.sub(r"(\[|for: )(\d+)([smh])", lambda m: f"{m[1]}{int(m[2]) * units[m[3]] // SPEEDUP}s", rules)
+    rules = re.sub(r"(\[|for: |offset )(\d+)([smh])", lambda m: f"{m[1]}{int(m[2]) * units[m[3]] // SPEEDUP}s", rules)
     return re.sub(r"(_seconds\S* > |> 0\) < )(\d\d+)", lambda m: f"{m[1]}{int(m[2]) // SPEEDUP}", rules)
 
 

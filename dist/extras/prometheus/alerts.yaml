@@ -168,7 +168,9 @@ groups:
           runbook: docs/guides/runbook.md#sluicemqlooplag
       # ZGC and Shenandoah report their concurrent work as "Cycles", which does not pause the broker.
       - alert: SluiceMQGarbageCollection
-        expr: sum by (job, instance) (rate(jvm_gc_collection_seconds_sum{gc!~".*Cycles"}[5m])) > 0.1
+        expr: >-
+          sum by (job, instance) (rate(jvm_gc_collection_seconds_sum{gc!~".*Cycles"}[5m])) > 0.1
+          and on (job, instance) sluicemq_start_time_seconds
         for: 10m
         labels:
           severity: warning
@@ -176,7 +178,7 @@ groups:
           summary: "{{ $labels.instance }} spends {{ $value | humanizePercentage }} of its time in GC pauses"
           runbook: docs/guides/runbook.md#sluicemqgarbagecollection
       - alert: SluiceMQFileDescriptorsLow
-        expr: process_open_fds > 0.6 * process_max_fds
+        expr: process_open_fds > 0.6 * process_max_fds and on (job, instance) sluicemq_start_time_seconds
         for: 5m
         labels:
           severity: warning
@@ -196,8 +198,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not respond to scrapes"
           runbook: docs/guides/runbook.md#sluicemqdown
+      # Service discovery can remove the target of a dead broker. Counting the targets allows for a changed address.
       - alert: SluiceMQTargetsMissing
-        expr: absent(sluicemq_start_time_seconds)
+        expr: >-
+          absent(sluicemq_start_time_seconds)
+          or (count by (job) (sluicemq_start_time_seconds offset 1h) > count by (job) (up))
+          or (count by (job) (sluicemq_start_time_seconds offset 1h) unless count by (job) (up))
         for: 5m
         labels:
           severity: critical
