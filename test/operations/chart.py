@@ -4,6 +4,7 @@ import argparse
 import json
 import os
 import pathlib
+import socket
 import ssl
 import sys
 import time
@@ -177,6 +178,15 @@ def check_single_broker(release):
     pod, = release.start_new_pods()
     send(pod)
     await_message("a single broker stores a message", pod)
+    check("the Service has the port of a further listener",
+          1883 in [each["port"] for each in release.get("service", "sluicemq")["spec"]["ports"]])
+    socket.create_connection((pod.address, 1883)).close()
+    release.kill()
+
+    release.upgrade(maintenance=True)
+    pod.spec["containers"] = release.get("statefulset", "sluicemq")["spec"]["template"]["spec"]["containers"]
+    pod.start()
+    check("a pod in maintenance can repair its journal", pod.execute("sluicemq", "journal", "repair"))
     release.kill()
 
 
@@ -185,6 +195,13 @@ def check_shards(release):
     release.upgrade(shards=3)
     added, = release.start_new_pods()
     await_message("an added shard reaches the queue of another", added)
+    has_group = lambda: "temporary" in str(api(added, "groups"))
+    check("it has the configured group", has_group())
+    release.kill()
+    release.upgrade(config={})
+    for pod in release.pods.values():
+        pod.start()
+    wait_until("an upgrade with a restart removes the last group", lambda: not has_group())
     release.kill()
 
 
@@ -198,6 +215,16 @@ def check_objects(release):
     check_refused("the removal of members", "replicas cannot fall", lambda: release.upgrade(replicas=3))
     check_refused("the removal of a shard", "shards cannot fall", lambda: release.upgrade(shards=1))
     check_refused("a misspelled value", "replicaCount", lambda: release.upgrade(replicaCount=3))
+    for key, value in {"tls": {"key": "k"}, "enabled": False, "host": "127.0.0.1"}.items():
+        check_refused(f"http.{key}", f"config.http.{key}", lambda: release.upgrade(tlsSecret="", config={"http": {key: value}}))
+
+    def template(config):
+        release.upgrade(config=config)
+        return release.get("statefulset", "sluicemq")["spec"]["template"]
+
+    limit = lambda size: {"virtual-host-limits": [{"name": "/", "max-size-bytes": size}]}
+    check("a new catch-up rate restarts no pod", template({}) == template({"cluster": {"catch-up-rate": "1GiB"}}))
+    check("only the first size limit restarts the pods", template({}) != template(limit("1GiB")) == template(limit("2GiB")))
 
 
 def unpack_release():
@@ -238,11 +265,11 @@ def main():
         check_objects(install("replicated-shards", replicas=5, shards=2, monitoring=monitoring, tlsSecret="a", internalSecret="b",
                               credentialsSecret="c", extraSecrets=["d"], env=[{"name": "TZ", "value": "UTC"}], topologyKey="",
                               podAnnotations={"a": "b"}, persistence={"storageClass": "ssd"}, service={"type": "LoadBalancer"}))
-        check_single_broker(install("single"))
+        check_single_broker(install("single", config={"listeners": {"mqtt": {"port": 1883}}}))
         # With the default timeout, a busy machine would change the leader during a check.
         check_cluster(install("cluster", replicas=3, tlsSecret="clients", monitoring=monitoring,
                               env=[{"name": "SLUICEMQ__CLUSTER__ELECTION_TIMEOUT", "value": "5s"}]))
-        check_shards(install("shards", shards=2, monitoring={"enabled": True}))
+        check_shards(install("shards", shards=2, monitoring={"enabled": True}, config={"groups": [{"name": "temporary"}]}))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,8 @@ imagePullSecrets: []
 replicas: 1
 # Each shard is a StatefulSet that holds its own virtual hosts.
 shards: 1
+# Starts the pods without a broker, for a restore or a repair of their volumes.
+maintenance: false
 
 # Keys of sluicemq.yaml; see docs/reference/configuration.md. They take precedence over the keys that the chart generates.
 config: {}

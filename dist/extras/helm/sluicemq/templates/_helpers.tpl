@@ -62,6 +62,10 @@ listeners:
     host: 0.0.0.0
     port: 5673
     tls: { {{ include "sluicemq.keyPair" $internal }} }
+# A shard keeps the stored value of an absent key, so these empty lists let an upgrade remove the last entry.
+{{- range list "users" "groups" "address-settings" "topics" "diverts" "declarations" "virtual-host-limits" }}
+{{ . }}: []
+{{- end }}
 shards:
   name: shard{{ $shard }}
   secret-file: /etc/sluicemq-secrets/{{ $internal }}/shard-secret

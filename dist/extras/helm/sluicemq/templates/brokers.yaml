@@ -9,11 +9,21 @@
 {{- $name := include "sluicemq.statefulSet" (list $ $shard) }}
 {{- $labels := printf "%s, app.kubernetes.io/component: shard%d" (include "sluicemq.labels" $) $shard }}
 {{- $config := mergeOverwrite (include "sluicemq.config" (list $ $shard) | fromYaml) (deepCopy $.Values.config) }}
+{{- range omit $config.listeners "amqp" }}
+{{- $_ := set . "host" (.host | default "0.0.0.0") }}
+{{- end }}
 {{- if $.Values.monitoring.enabled }}
 {{- /* Metrics require access to every virtual host, so the limit keeps this user from messaging. */}}
 {{- $_ := set $config "users" (append ($config.users | default list) (dict "name" "prometheus" "role" "monitor" "max-connections" 0)) }}
 {{- end }}
-{{- $needsRestart := omit $config "virtual-hosts" "oauth2" "ldap" "address-settings" "topics" "diverts" "virtual-topics" "virtual-host-limits" "declarations" "users" "groups" "bridges" "federations" "shards" }}
+{{- $needsRestart := omit (deepCopy $config) "virtual-hosts" "oauth2" "ldap" "address-settings" "topics" "diverts" "virtual-topics" "virtual-host-limits" "declarations" "users" "groups" "bridges" "federations" "shards" }}
+{{- $_ := unset ($needsRestart.cluster | default dict) "catch-up-rate" }}
+{{- /* A virtual host's first size limit needs a restart, but a change of its value does not. */}}
+{{- range index $config "virtual-host-limits" }}
+{{- if pick . "max-size-bytes" "max-size-messages" }}
+{{- $_ := set $needsRestart (print "size-limit/" .name) true }}
+{{- end }}
+{{- end }}
 ---
 # A Secret, because the configuration can contain passwords.
 apiVersion: v1
@@ -96,6 +106,9 @@ spec:
             - {name: messaging, containerPort: {{ $config.listeners.amqp.port }}}
             - {name: management, containerPort: {{ $config.http.port }}}
           resources: {{ toJson $.Values.resources }}
+          {{- if $.Values.maintenance }}
+          command: [sh, -c, 'trap exit TERM; sleep infinity & wait']
+          {{- else }}
           # The broker recovers or verifies its whole journal before it opens the port.
           startupProbe:
             httpGet: {path: /health/live, port: management, scheme: {{ $scheme }}}
@@ -106,6 +119,7 @@ spec:
             httpGet: {path: /health/live, port: management, scheme: {{ $scheme }}}
             timeoutSeconds: 6
             failureThreshold: 6
+          {{- end }}
           readinessProbe:
             httpGet: {path: /health/ready, port: management, scheme: {{ $scheme }}}
             periodSeconds: 5

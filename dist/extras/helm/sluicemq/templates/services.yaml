@@ -10,6 +10,10 @@ spec:
   ports:
     - {name: messaging, port: {{ include "sluicemq.port" . }}, targetPort: messaging}
     - {name: management, port: 15672, targetPort: management}
+    {{- range $name, $listener := omit (.Values.config.listeners | default dict) "amqp" "shards" }}
+    {{- $port := required (printf "config.listeners.%s needs a port" $name) $listener.port }}
+    - {name: listener-{{ $port }}, port: {{ $port }}}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -1,6 +1,15 @@
 {{- if hasKey .Values.config "data" }}
 {{- fail "config.data cannot be set: the data directory is on the pod's volume" }}
 {{- end }}
+{{- if and (dig "http" "tls" "" .Values.config) (not .Values.tlsSecret) }}
+{{- fail "config.http.tls needs tlsSecret, which switches the probes and the monitoring to HTTPS" }}
+{{- end }}
+{{- if not (dig "http" "enabled" true .Values.config) }}
+{{- fail "config.http.enabled cannot be false: the probes use the HTTP port" }}
+{{- end }}
+{{- if or (dig "http" "host" "" .Values.config) (dig "listeners" "amqp" "host" "" .Values.config) }}
+{{- fail "config.http.host and config.listeners.amqp.host cannot be set: the pod listens on all its addresses" }}
+{{- end }}
 {{- if and .Values.tlsSecret .Values.monitoring.enabled (not .Values.monitoring.tlsConfig) }}
 {{- fail "monitoring with tlsSecret needs monitoring.tlsConfig, with a serverName from the certificate" }}
 {{- end }}
