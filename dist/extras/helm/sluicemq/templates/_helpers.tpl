@@ -62,7 +62,9 @@ listeners:
     host: 0.0.0.0
     port: 5673
     tls: { {{ include "sluicemq.keyPair" $internal }} }
-# A shard keeps the stored value of an absent key, so these empty lists let an upgrade remove the last entry.
+# A shard keeps the stored value of an absent key, so these defaults let an upgrade remove a key.
+virtual-hosts: [/]
+virtual-topics: [{match: 'VirtualTopic.#'}]
 {{- range list "users" "groups" "address-settings" "topics" "diverts" "declarations" "virtual-host-limits" }}
 {{ . }}: []
 {{- end }}

@@ -10,6 +10,9 @@
 {{- if or (dig "http" "host" "" .Values.config) (dig "listeners" "amqp" "host" "" .Values.config) }}
 {{- fail "config.http.host and config.listeners.amqp.host cannot be set: the pod listens on all its addresses" }}
 {{- end }}
+{{- if and (dig "listeners" "shards" "" .Values.config) (eq (int .Values.shards) 1) }}
+{{- fail "the listener name 'shards' is reserved for the traffic between shards" }}
+{{- end }}
 {{- if and .Values.tlsSecret .Values.monitoring.enabled (not .Values.monitoring.tlsConfig) }}
 {{- fail "monitoring with tlsSecret needs monitoring.tlsConfig, with a serverName from the certificate" }}
 {{- end }}
