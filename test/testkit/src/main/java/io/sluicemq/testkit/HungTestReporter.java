@@ -17,12 +17,12 @@ import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 
 /**
- * Dumps all threads, including virtual ones, if a test outlasts its timeout. JUnit's timeout only interrupts a test, so
- * a deadlock otherwise ends with a killed JVM and no test name. JUnit loads this listener as a service.
+ * Dumps all threads, including virtual ones, shortly before the default test timeout. The timeout only interrupts a test,
+ * so a deadlock otherwise ends with a killed JVM and no test name. JUnit loads this listener as a service.
  */
 public final class HungTestReporter implements TestExecutionListener {
 
-    private static final Duration DELAY = Duration.ofSeconds(Long.getLong("test.dump-after-seconds", 600));
+    private static final Duration DELAY = Duration.ofSeconds(Long.getLong("test.dump-after-seconds", 290));
     private static final ScheduledThreadPoolExecutor TIMER =
             new ScheduledThreadPoolExecutor(1, Thread.ofPlatform().daemon().name("hung-test-reporter").factory());
 
