@@ -2,16 +2,18 @@ package io.sluicemq.cluster;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 
 /** Wakes the threads that wait for a change of the leader, the membership or a peer's report. Thread-safe. */
 final class StateChangeSignal {
-    private long changes;
+    /** Not a monitor, because before JDK 25.0.4, a timed wait on one can block a virtual thread forever (JDK-8373120). */
+    private final AtomicReference<CountDownLatch> nextChange = new AtomicReference<>(new CountDownLatch(1));
 
-    synchronized void signal() {
-        changes++;
-        notifyAll();
+    void signal() {
+        nextChange.getAndSet(new CountDownLatch(1)).countDown();
     }
 
     /**
@@ -22,25 +24,15 @@ final class StateChangeSignal {
     void await(BooleanSupplier condition, Duration timeout, String problem) {
         long deadline = System.nanoTime() + timeout.toNanos();
         try {
-            for (long seen = changes(); !condition.getAsBoolean(); seen = awaitChange(seen, deadline)) {
+            for (CountDownLatch change = nextChange.get(); !condition.getAsBoolean(); change = nextChange.get()) {
                 if (System.nanoTime() - deadline >= 0) {
                     throw new ClusterUnavailableException(problem, null);
                 }
+                change.await(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new ClusterUnavailableException(problem, e);
         }
-    }
-
-    private synchronized long changes() {
-        return changes;
-    }
-
-    private synchronized long awaitChange(long seen, long deadline) throws InterruptedException {
-        while (changes == seen && deadline - System.nanoTime() > 0) {
-            TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
-        }
-        return changes;
     }
 }

@@ -77,7 +77,7 @@ class TopicCommandsIT {
     void shouldPrintTheSelectedMessagesOfATopic() throws Exception {
         var printed = new FutureTask<>(() -> run("subscribe prices.# --selector amount>5 --count 1"));
         Channel channel = channel();
-        Thread.startVirtualThread(printed);
+        Thread.ofPlatform().daemon().start(printed);
         await().atMost(Duration.ofSeconds(60)).until(() -> broker.counters().consumers() == 1);
         for (int amount : List.of(1, 9)) {
             channel.basicPublish("amq.topic", "prices.eur",

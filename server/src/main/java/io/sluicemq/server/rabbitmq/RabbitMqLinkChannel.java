@@ -25,13 +25,15 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** One channel of RabbitMQ's client, whose requests run in order on a virtual thread. Thread-safe. */
+/** One channel of RabbitMQ's client, whose requests run in order on its own thread. Thread-safe. */
 final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
 
     /** The weight and the body size, which the client reads before the properties (§4.2.6.1). */
@@ -46,7 +48,9 @@ final class RabbitMqLinkChannel implements Amqp091LinkClient.Channel {
 
     private final RabbitMqLinkConnection connection;
     private final ChannelListener listener;
-    private final ExecutorService requests = Executors.newSingleThreadExecutor(RabbitMqLinkConnection.THREADS);
+    /** An idle channel has no thread, because a connection can have 2,047 channels. */
+    private final ExecutorService requests = new ThreadPoolExecutor(
+            0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), RabbitMqLinkConnection.THREADS);
     private final ConcurrentSkipListMap<Long, Unconfirmed> unconfirmed = new ConcurrentSkipListMap<>();
 
     private volatile @Nullable Channel channel;

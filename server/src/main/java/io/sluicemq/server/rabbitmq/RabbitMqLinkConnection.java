@@ -49,7 +49,8 @@ import org.slf4j.LoggerFactory;
 /** One connection of RabbitMQ's client. Its reader thread passes events to the event loop. Thread-safe. */
 final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
 
-    static final ThreadFactory THREADS = Thread.ofVirtual().name("sluicemq-link-", 0).factory();
+    /** Before JDK 25.0.4, the client's timed waits can block a virtual thread forever (JDK-8373120). */
+    static final ThreadFactory THREADS = Thread.ofPlatform().daemon().name("sluicemq-link-", 0).factory();
 
     private static final Logger LOG = LoggerFactory.getLogger(RabbitMqLinkConnection.class);
     private static final int READ_AHEAD_BYTES = 1 << 20;

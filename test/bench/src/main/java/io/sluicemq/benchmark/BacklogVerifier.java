@@ -243,7 +243,7 @@ final class BacklogVerifier {
                 AtomicLong remaining = new AtomicLong(
                         IntStream.range(first, end).mapToLong(i -> Math.ceilDiv(expected - i, queues)).sum());
                 int start = first;
-                subscribers.add(Thread.ofVirtual().start(() -> {
+                subscribers.add(Thread.ofPlatform().daemon().start(() -> {
                     try {
                         for (int i = start; i < end; i++) {
                             channel.basicConsume(names[i], false,

@@ -79,7 +79,7 @@ class JmsHttpAdminTest {
             connection.start();
             Session session = connection.createSession();
             MessageProducer sender = session.createProducer(session.createQueue("full"));
-            Thread.ofVirtual().start(() -> {
+            Thread.ofPlatform().daemon().start(() -> {
                 try {
                     for (int i = 0; i < 10; i++) {
                         sender.send(session.createTextMessage("m"));

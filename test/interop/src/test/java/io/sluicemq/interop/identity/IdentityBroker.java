@@ -123,7 +123,7 @@ public final class IdentityBroker implements AutoCloseable {
 
     @Override
     public void close() {
-        connections.forEach(Connection::abort);
+        connections.forEach(connection -> connection.abort((int) TIMEOUT.toMillis()));
         http.shutdownNow();
         server.close();
     }

@@ -163,7 +163,7 @@ class LdapLoginTest {
             Connection open = broker.connect("lea", PASSWORD);
             proxy.partition(true, true);
             Callable<Connection> login = () -> broker.connect("max", PASSWORD);
-            // Virtual threads would share their few carrier threads with the embedded broker's logins and requests.
+            // The client's timed waits can block a virtual thread forever (JDK-8373120).
             List<FutureTask<Connection>> waiting = Stream.generate(() -> new FutureTask<>(login)).limit(20).toList();
             waiting.forEach(Thread.ofPlatform().daemon()::start);
             eventually(() -> assertThat(broker.metrics()).contains("pending_logins{provider=\"ldap\"} 20"));

@@ -138,7 +138,7 @@ class TopicsApiTest {
                 }
                 return null;
             });
-            Thread.startVirtualThread(sent);
+            Thread.ofPlatform().daemon().start(sent);
             eventually(() -> assertThat(get("why/history?subject=feed-" + library).path("episodes").toString())
                     .contains("feed-" + library + " (user guest)")
                     .contains("subscription audit of " + id + " (user guest) to " + topic));

@@ -35,7 +35,7 @@ public final class DemoTraffic implements AutoCloseable {
     }
 
     private final ConnectionFactory factory = new ConnectionFactory();
-    private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
+    private final ExecutorService threads = Executors.newThreadPerTaskExecutor(Thread.ofPlatform().daemon().factory());
     private final PrintWriter err;
 
     /** Starts the services as {@code guest}, on a local broker that has their queues and exchanges. */
