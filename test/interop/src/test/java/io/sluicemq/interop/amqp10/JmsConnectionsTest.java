@@ -51,6 +51,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Qpid JMS connections: authentication, scale, shutdown and failover. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
+@Tag("full")
 class JmsConnectionsTest {
 
     private static final int TINY_MESSAGES = 70_000;

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.stream.IntStream;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsTopic;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** No-local on a durable subscription, with paging and across a restart. */
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
+@Tag("full")
 class JmsNoLocalTest {
 
     private static final Topic TOPIC = new JmsTopic("stocks");
