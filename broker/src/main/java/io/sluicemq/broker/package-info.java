@@ -1,7 +1,6 @@
 /**
- * The protocol-independent broker core. Producers are blocked in {@code admission}, confirms are released in
- * {@code confirm}, and slow consumers are detected under {@code queue}. See docs/internals/threading.md for the
- * layering.
+ * The protocol-independent broker core. Its packages form the levels that docs/architecture.md lists, and a package
+ * imports only those below it.
  */
 @NullMarked
 package io.sluicemq.broker;

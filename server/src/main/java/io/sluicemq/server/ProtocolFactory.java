@@ -6,7 +6,7 @@ import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.bridge.BridgeEngine;
-import io.sluicemq.broker.queue.options.Conventions;
+import io.sluicemq.broker.settings.options.Conventions;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;

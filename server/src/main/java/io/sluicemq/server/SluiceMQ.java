@@ -10,7 +10,7 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.transport.ListenerCounters;

@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.transport.ListenerCounters;
 import java.util.Collection;
 import java.util.List;

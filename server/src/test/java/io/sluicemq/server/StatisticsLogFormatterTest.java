@@ -3,7 +3,7 @@ package io.sluicemq.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.transport.ListenerCounters;
 import java.util.List;
 import java.util.Map;

@@ -1,12 +1,12 @@
 package io.sluicemq.broker.checkpoint;
 
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
-import io.sluicemq.broker.vhost.VirtualHost;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -5,7 +5,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeSet;

@@ -20,9 +20,9 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.DeclaredQueue;
 import io.sluicemq.broker.routing.SelectiveTarget;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

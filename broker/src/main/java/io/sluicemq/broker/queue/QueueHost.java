@@ -1,11 +1,11 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import org.jspecify.annotations.Nullable;
 
 /** A queue's virtual host on the queue's loop. All methods but {@link #onRemoved} may be called on any loop. */

@@ -5,7 +5,7 @@ import io.sluicemq.api.message.SelectorTooComplexException;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 

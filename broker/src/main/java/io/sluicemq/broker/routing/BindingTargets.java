@@ -2,7 +2,7 @@ package io.sluicemq.broker.routing;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.matching.SelectorIndex;
+import io.sluicemq.broker.routing.matching.SelectorIndex;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -6,7 +6,7 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.matching.SlicedEvaluation;
+import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.function.Consumer;

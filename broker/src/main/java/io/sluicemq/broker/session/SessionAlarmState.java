@@ -10,7 +10,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.memory.ResourceAlarmMonitor;
+import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;

@@ -7,15 +7,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.List;
 import java.util.Map;

@@ -14,7 +14,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -10,7 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.ConsumerFilterTest.Every;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

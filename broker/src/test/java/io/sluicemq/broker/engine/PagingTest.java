@@ -14,7 +14,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.PagingFault;
 import java.util.ArrayList;

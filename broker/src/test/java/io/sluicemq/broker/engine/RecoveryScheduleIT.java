@@ -10,7 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.util.ArrayList;

@@ -13,7 +13,7 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.history.TrafficHistory;
+import io.sluicemq.broker.observe.traffic.TrafficHistory;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Map;

@@ -3,7 +3,7 @@ package io.sluicemq.broker.eventloop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.concurrent.TimeUnit;

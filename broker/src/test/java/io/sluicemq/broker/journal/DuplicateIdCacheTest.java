@@ -9,7 +9,7 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.memory.MessageMemoryLimits;
+import io.sluicemq.broker.resource.memory.MessageMemoryLimits;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;

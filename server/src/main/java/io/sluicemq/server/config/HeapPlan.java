@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.broker.memory.MessageMemoryLimits;
+import io.sluicemq.broker.resource.memory.MessageMemoryLimits;
 import org.jspecify.annotations.Nullable;
 
 /**

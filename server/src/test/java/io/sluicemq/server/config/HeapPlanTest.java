@@ -3,7 +3,7 @@ package io.sluicemq.server.config;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.resource.ResourceUsage;
-import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.testkit.ManualLoop;
 import org.junit.jupiter.api.Test;
 

@@ -90,7 +90,7 @@ class ArchitectureTest {
         String destination = "io.sluicemq.api.topology.PublishDestination";
         String addresses = "io.sluicemq.api.topology.AddressOperations";
         String protocol = "io.sluicemq.protocol.";
-        String resolver = "io.sluicemq.broker.address.AddressResolver";
+        String resolver = "io.sluicemq.broker.host.address.AddressResolver";
         assertThat(methodsOf(destination)).contains("queue");
         assertThat(methodsOf(addresses)).contains("anycastQueues", "subscribers");
         assertThat(methodsOf(protocol + "artemis.CoreNames")).doesNotContain("route");
@@ -122,7 +122,7 @@ class ArchitectureTest {
     void shouldHaveOneWayIntoQueues() {
         String broker = "io.sluicemq.broker.";
         String proxy = broker + "eventloop.QueueProxy";
-        String request = broker + "admission.AdmissionRequest";
+        String request = broker + "flow.AdmissionRequest";
         String queue = "io.sluicemq.broker.queue.Queue";
         assertThat(methodsOf(queue)).contains("enqueue", "enqueuePromised");
         assertThat(methodsOf(proxy)).contains("enqueue");
@@ -132,14 +132,14 @@ class ArchitectureTest {
         ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.CommitTask", proxy)
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(proxy, "enqueue",
-                broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher",
-                broker + "notification.EventPublisher")
+                broker + "session.PublishHandler", broker + "flow.deadletter.DeadLetterPublisher",
+                broker + "admin.notification.EventPublisher")
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
         assertThat(methodsOf(broker + "queue.PreparedMessages")).contains("hold");
         ArchitectureRules.onlyFrom(broker + "queue.PreparedMessages", "hold", broker + "transaction.XaParticipant")
                 .check(ProductionCode.CLASSES);
-        ArchitectureRules.onlyFrom(request, "onAdmitted", broker + "admission.AdmissionController")
+        ArchitectureRules.onlyFrom(request, "onAdmitted", broker + "flow.AdmissionController")
                 .check(ProductionCode.CLASSES);
     }
 

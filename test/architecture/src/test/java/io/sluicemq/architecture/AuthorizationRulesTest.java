@@ -50,7 +50,7 @@ class AuthorizationRulesTest {
 
     @Test
     void shouldNoticeATestOfANamePrefix() {
-        assertThat(textTestsOf("io.sluicemq.broker.vhost.RecoveredOwnership"))
+        assertThat(textTestsOf("io.sluicemq.broker.host.RecoveredOwnership"))
                 .anyMatch(name -> name.contains("SubscriptionQueueName.isDurable"));
     }
 

@@ -35,7 +35,8 @@ class PublishPathRulesTest {
                 .containsOnly("SessionProducers.onRouted", "SessionProducers.publishRouted", "Request.store");
         assertThat(usersOf(BROKER + "session.SessionProducers", "publishRouted")).isEmpty();
         ArchitectureRules
-                .onlyFrom(BROKER + "bridge.BridgeSession$Producers", "publishRouted", BROKER + "bridge.StreamReceiver")
+                .onlyFrom(BROKER + "feature.link.BridgeSession$Producers", "publishRouted",
+                        BROKER + "feature.link.StreamReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
                 .containsOnly("MessageOperation.publish", "MessageOperation.retry", "MessageOperation.replay");
@@ -47,7 +48,7 @@ class PublishPathRulesTest {
                 .containsOnly("PublishHandler.enqueue", "DeadLetterRequest.enqueue", "EventRequest.onAdmitted");
         assertThat(usersOf(BROKER + "eventloop.QueueProxy", "enqueuePromised"))
                 .containsOnly("DeadLetterRequest.enqueue");
-        assertThat(usersOf(BROKER + "capacity.CapacityAccount", "reserve"))
+        assertThat(usersOf(BROKER + "resource.capacity.CapacityAccount", "reserve"))
                 .containsOnly("AdmissionRequest.reserve", "PublishHandler.tryAtOnce");
     }
 

@@ -10,17 +10,21 @@ import org.junit.jupiter.api.Test;
 class QueueEncapsulationTest {
     private static final String QUEUE = "io.sluicemq.broker.queue";
 
+    /** The queue, and the features that supply parts of it. */
+    private static final String[] INSIDE =
+            {QUEUE + "..", "io.sluicemq.broker.feature.link.queue", "io.sluicemq.broker.feature.stream"};
+
     @Test
     void shouldUseQueuePartsOnlyThroughTheQueue() {
         classes().that()
                 .resideInAnyPackage(QUEUE + ".enqueue", QUEUE + ".dispatch", QUEUE + ".expiry", QUEUE + ".consumer")
-                .should().onlyHaveDependentClassesThat().resideInAPackage(QUEUE + "..")
+                .should().onlyHaveDependentClassesThat().resideInAnyPackage(INSIDE)
                 .check(ProductionCode.CLASSES);
     }
 
     @Test
     void shouldAccessEntryFieldsOnlyInsideTheQueue() {
-        noClasses().that().resideOutsideOfPackage(QUEUE + "..")
+        noClasses().that().resideOutsideOfPackages(INSIDE)
                 .should().accessFieldWhere(describe("the field belongs to a queue entry or consumer",
                         access -> access.getTargetOwner().getPackageName().equals(QUEUE + ".entry")))
                 .check(ProductionCode.CLASSES);

@@ -25,7 +25,7 @@ import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.engine.EngineInspector;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Divert;
 import io.sluicemq.broker.routing.RoutingRules;

@@ -18,7 +18,7 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.capacity.CapacityRequest;
+import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.HashMap;

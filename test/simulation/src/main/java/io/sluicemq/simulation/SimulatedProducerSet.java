@@ -1,8 +1,8 @@
 package io.sluicemq.simulation;
 
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.engine.EngineInspector.BlockedRequestView;
+import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.HashSet;

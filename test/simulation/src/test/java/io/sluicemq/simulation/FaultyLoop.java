@@ -8,11 +8,11 @@ final class FaultyLoop implements Loop {
 
     enum Bug {
         /** A gate is not notified of released capacity. */
-        LOST_WAKE_UP("io.sluicemq.broker.capacity.CapacityAccount$$Lambda", 1),
+        LOST_WAKE_UP("io.sluicemq.broker.resource.capacity.CapacityAccount$$Lambda", 1),
         /** A loop is not notified that its producers' credit blocks others. */
-        LOST_RECALL("io.sluicemq.broker.admission.credit.CreditRegistry$$Lambda", 2),
+        LOST_RECALL("io.sluicemq.broker.flow.credit.CreditRegistry$$Lambda", 2),
         /** A grant is duplicated, so its holder releases capacity that it never had. */
-        DOUBLE_RELEASE("io.sluicemq.broker.capacity.BlockedProducerGate$$Lambda", 3);
+        DOUBLE_RELEASE("io.sluicemq.broker.resource.capacity.BlockedProducerGate$$Lambda", 3);
 
         private final String eventClass;
         /** The number of values that the lambda captures, which distinguishes it from others in its class. */

@@ -1,7 +1,7 @@
 package io.sluicemq.campaign;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 
 /** The broker counters that must return to zero when all clients have cleaned up. */
 public record BrokerResourceCounts(

@@ -1,7 +1,7 @@
 package io.sluicemq.campaign;
 
 import io.sluicemq.api.admin.AddressView;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;

@@ -3,7 +3,7 @@ package io.sluicemq.campaign;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.sluicemq.api.admin.MessageAction;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.testkit.FileTrees;

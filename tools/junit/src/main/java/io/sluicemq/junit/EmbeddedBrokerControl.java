@@ -1,7 +1,7 @@
 package io.sluicemq.junit;
 
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import java.nio.file.Path;

@@ -16,7 +16,7 @@ import io.sluicemq.broker.queue.index.IndexBlockCodec;
 import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.RecordSource;
 import java.nio.ByteBuffer;

@@ -2,9 +2,9 @@ package io.sluicemq.broker.queue.consumer;
 
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.matching.SelectorIndex;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.index.ReadyMessages;
+import io.sluicemq.broker.routing.matching.SelectorIndex;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;

@@ -3,8 +3,8 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -11,9 +11,9 @@ import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import org.jspecify.annotations.Nullable;
 
 /**

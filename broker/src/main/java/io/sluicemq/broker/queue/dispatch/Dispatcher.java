@@ -12,6 +12,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -19,7 +20,6 @@ import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.stream.StreamMessages;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

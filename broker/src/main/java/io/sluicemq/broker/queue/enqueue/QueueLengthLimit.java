@@ -2,8 +2,8 @@ package io.sluicemq.broker.queue.enqueue;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 
 /** A queue's limit on ready messages and body bytes. Capacity promised to transactions counts as used. */

@@ -8,8 +8,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SteadyClock;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 

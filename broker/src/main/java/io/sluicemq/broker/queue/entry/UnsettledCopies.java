@@ -4,7 +4,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 

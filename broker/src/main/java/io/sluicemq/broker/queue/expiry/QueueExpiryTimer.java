@@ -4,8 +4,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 

@@ -5,11 +5,11 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.Charges;
-import io.sluicemq.broker.capacity.ExchangeUsageCharge;
-import io.sluicemq.broker.capacity.ResidentUsage;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.Charges;
+import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.resource.capacity.ResidentUsage;
 import io.sluicemq.broker.settings.AddressLimits;
 import org.jspecify.annotations.Nullable;
 

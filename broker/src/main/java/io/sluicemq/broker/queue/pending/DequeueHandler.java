@@ -12,7 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import io.sluicemq.testkit.FakeTransportConnection;

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.protocol.common.InMemoryBroker.Connection;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;

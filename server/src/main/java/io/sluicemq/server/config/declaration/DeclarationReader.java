@@ -52,7 +52,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.broker.vhost.DeclarationPlan;
+import io.sluicemq.broker.host.DeclarationPlan;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;

@@ -15,7 +15,7 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
 import io.sluicemq.api.admin.AddressView;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.campaign.BrokerResourceCounts;
 import io.sluicemq.campaign.BrokerUnderTest;
 import io.sluicemq.campaign.BrokerWarningLog;

@@ -1,18 +1,18 @@
 package io.sluicemq.broker.engine;
 
-import io.sluicemq.broker.admission.AdmissionController;
-import io.sluicemq.broker.admission.AdmissionRequest;
-import io.sluicemq.broker.admission.BlockedRequest;
-import io.sluicemq.broker.admission.ProducerWaitQueue;
-import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.memory.ResourceAlarmMonitor;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.AdmissionRequest;
+import io.sluicemq.broker.flow.BlockedRequest;
+import io.sluicemq.broker.flow.ProducerWaitQueue;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.CapacityRequest;
+import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.session.ServerSession;
-import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;

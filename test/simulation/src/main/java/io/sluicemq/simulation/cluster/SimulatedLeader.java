@@ -1,8 +1,8 @@
 package io.sluicemq.simulation.cluster;
 
-import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalState;

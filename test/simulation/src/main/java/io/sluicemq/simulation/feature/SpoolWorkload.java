@@ -5,7 +5,7 @@ import static io.sluicemq.simulation.InvariantViolationError.unless;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.settings.AddressRule;
 import java.util.HashMap;
 import java.util.List;

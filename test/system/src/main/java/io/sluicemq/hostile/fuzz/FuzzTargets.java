@@ -9,7 +9,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.bridge.BridgeCodecRoundTrip;
-import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;

@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import java.util.List;
 import java.util.Map;

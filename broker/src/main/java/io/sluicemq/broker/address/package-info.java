@@ -1,5 +1,0 @@
-/** Topics, subscriptions and auto-created queues, built from exchanges, queues and bindings. */
-@NullMarked
-package io.sluicemq.broker.address;
-
-import org.jspecify.annotations.NullMarked;

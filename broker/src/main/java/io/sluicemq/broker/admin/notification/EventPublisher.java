@@ -1,0 +1,246 @@
+package io.sluicemq.broker.admin.notification;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerEvent.Field;
+import io.sluicemq.api.admin.BrokerEvent.Kind;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageEncoder;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.base.Bound;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.MessageAdmissionRequest;
+import io.sluicemq.broker.host.TopologyEvents;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.observe.event.EventSource;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.routing.MatchingLimitException;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adds event messages to the queues that are bound to the event exchanges. Each copy is admitted separately, and
+ * a queue that has no capacity loses it, so an event never blocks its cause. May be called on any loop.
+ */
+public final class EventPublisher implements EventSource.Subscribers {
+
+    /** A queue with this many ready messages receives no events. */
+    private static final int MAX_BACKLOG = 10_000;
+    /** A queue receives no events while it holds this fraction of its virtual host's capacity. */
+    private static final int HOST_SHARE_DIVISOR = 8;
+
+    private final Map<String, VirtualHost> hosts;
+    private final LoopContext[] contexts;
+    private final SessionRegistry[] sessions;
+    private final MessageEncoder encoder;
+    /** The messages on their way to the loops of their queues. */
+    private final Quota inFlight = new Quota();
+
+    public EventPublisher(
+            Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
+            MessageEncoder encoder) {
+        this.hosts = hosts;
+        this.contexts = contexts;
+        this.sessions = sessions;
+        this.encoder = encoder;
+        inFlight.limit(2 * MAX_BACKLOG);
+    }
+
+    @Override
+    public boolean existIn(String virtualHost) {
+        return hosts.get(virtualHost) instanceof VirtualHost host && host.table().boundEventExchanges() > 0;
+    }
+
+    /** An alarm concerns every virtual host. Other events of the whole broker go to the default one alone. */
+    @Override
+    public void publish(Loop here, BrokerEvent event) {
+        if (event.kind() == Kind.RESOURCE_ALARM) {
+            hosts.keySet().forEach(name -> publish(here, event, name));
+        } else {
+            publish(here, event, event.virtualHost().isEmpty() ? "/" : event.virtualHost());
+        }
+    }
+
+    private void publish(Loop here, BrokerEvent event, String virtualHost) {
+        if (existIn(virtualHost) && hosts.get(virtualHost) instanceof VirtualHost host) {
+            BrokerEvent complete = event;
+            if (event.kind() == Kind.SLOW_CONSUMER && host.table().queue(event.subject()) instanceof QueueProxy queue) {
+                Map<Field, Object> fields = EventSource.fieldsOf(queue.spec()); // the advisory names its topic
+                fields.putAll(event.fields());
+                complete = new BrokerEvent(
+                        event.atMillis(), event.kind(), virtualHost, event.subject(), event.text(), fields);
+            }
+            for (EventFormat format : EventFormat.values()) {
+                publish(contexts[here.index()], host, complete, format, null);
+            }
+        }
+    }
+
+    /** @param only the one queue that may receive the event, or null */
+    private void publish(
+            LoopContext here, VirtualHost host, BrokerEvent event, EventFormat format, @Nullable QueueProxy only) {
+        RoutingTable<QueueProxy> table = host.table();
+        String key = format.keyOf(event);
+        if (key == null || isHidden(event, table)) {
+            return;
+        }
+        TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>(MessageFilter.MAX_COST);
+        try {
+            table.route(requireNonNull(table.exchange(format.exchange())), key,
+                    () -> format.messageOf(event, host.name()).headers(), targets);
+        } catch (MatchingLimitException e) {
+            onEventDropped(here, "vhost '" + host.name() + "'");
+            return;
+        }
+        if (targets.size() == 0) {
+            return;
+        }
+        Message message = encoder.encode(
+                format == EventFormat.RABBITMQ ? format.exchange() : AddressOperations.TOPIC_EXCHANGE, key,
+                format.messageOf(event, host.name())).published(event.atMillis());
+        for (QueueProxy target : RoutingResult.of(targets).forMessage(message, null).targets()) {
+            if (only != null && !target.equals(only)) {
+                continue;
+            } else if (!PublishDestination.fits(key) || !inFlight.tryAcquire()) {
+                onEventDropped(here, target.queue());
+            } else if (target.home() == here) {
+                here.loop.execute(() -> submit(host, target, message)); // the cause may be an operation of this queue
+            } else {
+                target.run(here.loop, () -> submit(host, target, message));
+            }
+        }
+    }
+
+    /** There are no events about internal queues, or about the subscriptions to events and their messages. */
+    private static boolean isHidden(BrokerEvent event, RoutingTable<QueueProxy> table) {
+        if (event.fields().get(Field.ADDRESS) instanceof String address && ServiceNames.isEventTopic(address)) {
+            return true;
+        }
+        return event.fields().get(Field.QUEUE) instanceof String name && table.queue(name) instanceof QueueProxy queue
+                && (queue.ownership().is(Ownership.Kind.INTERNAL)
+                        || (event.kind() == Kind.MESSAGE_EXPIRED || event.kind() == Kind.MESSAGE_DEAD_LETTERED)
+                                && table.hasBinding(ServiceNames.EVENT_TOPIC_EXCHANGE, name, null));
+    }
+
+    /** Drops the new message rather than the oldest, because the queue may also hold messages of producers. */
+    private void submit(VirtualHost host, QueueProxy target, Message message) {
+        inFlight.release(1);
+        LoopContext here = target.home();
+        CapacityAccount account = target.queue().account();
+        if (target.queue().gauges().ready() >= MAX_BACKLOG
+                || (account.parent() instanceof CapacityAccount total && !total.canEverFit(
+                        HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))) {
+            onEventDropped(here, target.queue());
+        } else {
+            host.queueHost(here.loop.index()).admission().submit(new EventRequest(target, message.withBodyOf(message)),
+                    this);
+        }
+    }
+
+    private static void onEventDropped(LoopContext here, Object subject) {
+        here.counters.increment(Counter.EVENTS_DROPPED);
+        Bound.EVENT_MESSAGES.reached(subject, 1);
+    }
+
+    private static final class EventRequest extends MessageAdmissionRequest {
+        private final LoopContext here;
+
+        EventRequest(QueueProxy target, Message message) {
+            super(target.home().counters, message, new QueueProxy[] {target}, null);
+            this.here = target.home();
+        }
+
+        @Override
+        protected @Nullable Producer producer() {
+            return null;
+        }
+
+        @Override
+        protected void onCancelled() {
+            throw new IllegalStateException("an event never waits");
+        }
+
+        @Override
+        protected boolean declines(AddressFullPolicy policy) {
+            return true;
+        }
+
+        @Override
+        protected void onAdmitted() {
+            here.counters.increment(Counter.EVENTS_PUBLISHED);
+            targets()[0].enqueue(here, message(), BrokerJournal.NONE, 0, isReserved(0), null, null);
+        }
+
+        @Override
+        protected void onRejected(BrokerError error) {
+            onEventDropped(here, targets()[0].queue());
+        }
+    }
+
+    /** As in ActiveMQ, a new subscriber learns of the existing destinations, connections and consumers. */
+    @Override
+    public void replay(String virtualHost, String queue, String bindingKey) {
+        if (!(hosts.get(virtualHost) instanceof VirtualHost host
+                && host.table().queue(queue) instanceof QueueProxy subscriber)) {
+            return;
+        }
+        WildcardPattern key = WildcardPattern.ofBindingKey(bindingKey);
+        LoopContext home = host.home();
+        long now = home.loop.currentTimeMillis();
+        if (key.matches(ServiceNames.ADVISORY_PREFIX + "Queue")) {
+            replay(home, host, subscriber, host.table().queues().stream()
+                    .filter(each -> each.spec().routingType() == RoutingType.ANYCAST)
+                    .map(each -> new BrokerEvent(
+                            now, Kind.QUEUE_CREATED, virtualHost, each.spec().name(), "",
+                            TopologyEvents.fieldsOf(each))));
+        }
+        if (key.matches(ServiceNames.ADVISORY_PREFIX + "Topic")) {
+            replay(home, host, subscriber, host.table().addresses().stream()
+                    .filter(each -> each.supports(RoutingType.MULTICAST))
+                    .map(each -> new BrokerEvent(
+                            now, Kind.TOPIC_CREATED, virtualHost, each.name(), "",
+                            Map.of(Field.ADDRESS, each.name()))));
+        }
+        boolean consumers = key.overlaps(WildcardPattern.of(ServiceNames.ADVISORY_PREFIX + "Consumer.#"));
+        for (LoopContext context : contexts) {
+            home.loop.send(context.loop, () -> {
+                if (key.matches(ServiceNames.ADVISORY_PREFIX + "Connection")) {
+                    replay(context, host, subscriber, sessions[context.loop.index()].all().stream()
+                            .filter(each -> each.host() == host && !each.isAdmin())
+                            .map(each -> each.event(Kind.CONNECTION_OPENED, "")));
+                }
+                if (consumers) {
+                    replay(context, host, subscriber, context.queues.stream()
+                            .filter(each -> each.account().virtualHost().equals(virtualHost))
+                            .flatMap(each -> each.consumers().creationEvents())
+                            .filter(each -> key.matches(requireNonNull(EventFormat.ACTIVEMQ.keyOf(each)))));
+                }
+            });
+        }
+    }
+
+    private void replay(LoopContext here, VirtualHost host, QueueProxy subscriber, Stream<BrokerEvent> events) {
+        // One more than fits, so that an incomplete replay is counted.
+        events.limit(MAX_BACKLOG + 1).forEach(event -> publish(here, host, event, EventFormat.ACTIVEMQ, subscriber));
+    }
+}

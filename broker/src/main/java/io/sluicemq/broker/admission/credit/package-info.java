@@ -1,5 +1,0 @@
-/** Producer credit: address capacity reserved before messages arrive, and revoked when other producers need it. */
-@NullMarked
-package io.sluicemq.broker.admission.credit;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** A session's side of links to other brokers: watches, link consumers and inbound streams. */
-@NullMarked
-package io.sluicemq.broker.bridge;
-
-import org.jspecify.annotations.NullMarked;

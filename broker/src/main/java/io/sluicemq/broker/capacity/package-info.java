@@ -1,5 +1,0 @@
-/** Flow control: capacity accounting, and the gates at which blocked producers wait. */
-@NullMarked
-package io.sluicemq.broker.capacity;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** The immutable settings that the server passes to the engine. */
-@NullMarked
-package io.sluicemq.broker.config;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Republishes rejected, expired and overflowing messages through their dead-letter exchange, and breaks cycles. */
-@NullMarked
-package io.sluicemq.broker.deadletter;
-
-import org.jspecify.annotations.NullMarked;

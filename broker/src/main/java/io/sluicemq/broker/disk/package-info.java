@@ -1,8 +1,0 @@
-/**
- * Divides the journal's disk space and its reserve among virtual hosts, users, queues and connections.
- * {@link io.sluicemq.broker.disk.DiskShareMonitor} samples their usage and marks those that must not grow.
- */
-@NullMarked
-package io.sluicemq.broker.disk;
-
-import org.jspecify.annotations.NullMarked;

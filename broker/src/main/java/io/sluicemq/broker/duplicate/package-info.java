@@ -1,5 +1,0 @@
-/** Discards publishes and rejects commits that repeat a recent duplicate ID. */
-@NullMarked
-package io.sluicemq.broker.duplicate;
-
-import org.jspecify.annotations.NullMarked;

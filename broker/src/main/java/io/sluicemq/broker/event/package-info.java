@@ -1,5 +1,0 @@
-/** The source of the typed events from which the history and the event messages derive. */
-@NullMarked
-package io.sluicemq.broker.event;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,83 @@
+package io.sluicemq.broker.feature.history;
+
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.HistoryEventKind;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the periods that one history does not cover. It must see all events, in the order of their stream. */
+@LoopOwned
+public final class HistoryCoverage {
+    private static final int MAX_GAPS = 16;
+
+    private record Gap(long fromMillis, long toMillis, String cause) {}
+
+    private final ArrayDeque<Gap> gaps = new ArrayDeque<>();
+    private long sinceMillis;
+    private long discardedUntilMillis;
+    private long latestMillis;
+    private boolean whole;
+    private boolean lacksContents;
+    private @Nullable HistoryEventKind previous;
+
+    /** @param emptySinceMillis the start of a history that has no events */
+    public HistoryCoverage(long emptySinceMillis) {
+        this.sinceMillis = emptySinceMillis;
+    }
+
+    public void accept(EventBlockReader event) {
+        HistoryEventKind kind = event.kind();
+        long time = event.timeMillis();
+        sinceMillis = previous == null ? time : sinceMillis;
+        whole |= kind == HistoryEventKind.CREATED;
+        lacksContents |= kind == HistoryEventKind.NOT_STORED;
+        if (kind == HistoryEventKind.GAP) {
+            add(Long.parseLong(event.text(EventBlockReader.AMOUNT)), time, "the journal was too slow or full");
+        } else if (kind == HistoryEventKind.RESTARTED && previous != null && previous != HistoryEventKind.STOPPED) {
+            add(latestMillis - HistoryRecorder.FLUSH_MILLIS, time, "the broker crashed or failed over");
+        }
+        previous = kind;
+        latestMillis = time;
+    }
+
+    private void add(long fromMillis, long toMillis, String cause) {
+        if (gaps.size() == MAX_GAPS) {
+            Gap first = gaps.remove();
+            Gap second = gaps.remove();
+            gaps.addFirst(new Gap(Math.min(first.fromMillis, second.fromMillis), second.toMillis,
+                    "the recording was interrupted several times"));
+        }
+        gaps.add(new Gap(fromMillis, toMillis, cause));
+    }
+
+    /** Keeps an idle period before the oldest event from counting as discarded. The value 0 means unknown. */
+    public void discardedUntil(long millis) {
+        discardedUntilMillis = millis;
+    }
+
+    public long sinceMillis() {
+        return sinceMillis;
+    }
+
+    /** Returns whether the content of some message was not stored. */
+    public boolean lacksContents() {
+        return lacksContents;
+    }
+
+    /** Describes the events that may be missing from a period; empty if it is complete. */
+    public List<String> missing(long fromMillis, long toMillis) {
+        List<String> reasons = new ArrayList<>();
+        // Each loop writes its own blocks, so a discarded one may overlap the oldest that remains.
+        long horizon = discardedUntilMillis != 0 ? discardedUntilMillis : sinceMillis + HistoryRecorder.FLUSH_MILLIS;
+        if ((!whole || discardedUntilMillis != 0) && fromMillis <= horizon) {
+            reasons.add("events before " + Instant.ofEpochMilli(horizon) + " have been discarded");
+        }
+        gaps.stream().filter(gap -> gap.fromMillis <= toMillis && gap.toMillis >= fromMillis)
+                .forEach(gap -> reasons.add("events from " + Instant.ofEpochMilli(gap.fromMillis) + " to "
+                        + Instant.ofEpochMilli(gap.toMillis) + " may be missing, because " + gap.cause));
+        return reasons;
+    }
+}

@@ -1,0 +1,452 @@
+package io.sluicemq.broker.feature.history;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.HistoryId;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.HistoryEventKind;
+import io.sluicemq.broker.queue.context.HistorySink;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.HistorySettings;
+import io.sluicemq.broker.settings.config.HistoryEventFormat;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes one loop's messages and events to the histories of one virtual host. Nothing waits for it: if the journal
+ * cannot take something, the recorder omits that and records a gap. Events are written in a task of their own, so
+ * recording one never re-enters the journal or a queue.
+ */
+@LoopOwned
+public final class HistoryRecorder implements HistorySink {
+    /** The longest time for which an event stays in memory while the journal has capacity. */
+    static final long FLUSH_MILLIS = 100;
+
+    private static final int BLOCK_BYTES = 32 << 10;
+
+    /** The limit for all virtual hosts of a loop. Each may use four fifths of what the others have left. */
+    private static final long MAX_BUFFER_BYTES = 4L << 20;
+
+    /** The part of the message memory for the chunk index from which a large body displaces the oldest messages. */
+    private static final double DISPLACING_INDEX_PART = 0.125;
+
+    /** The part from which no large body is kept. The displaced messages may have been small, and freed nothing. */
+    private static final double MAX_INDEX_PART = 0.25;
+
+    private static final int MAX_CACHED_ADDRESSES = 64;
+    private static final int MAX_CACHED_CHARACTERS = 128;
+    private static final int MAX_TARGETS = EventBlockReader.MAX_FIELDS - EventBlockReader.FIRST_TARGET;
+    private static final long NO_GAP = Long.MAX_VALUE;
+    private static final byte[] NO_HEADER = {};
+
+    private final LoopContext context;
+    private final Supplier<MessageHistory.Catalog> catalog;
+    private final Supplier<String> randomNames;
+    private final OneShotTimer timer;
+    private final Runnable flushTask = this::flush;
+    private final Set<Backlog> backlogs = new LinkedHashSet<>(0);
+    private final List<Buffer> buffers = new ArrayList<>(0);
+    private final Map<String, Optional<HistorySettings>> byQueueName = new HashMap<>(0);
+    private final Map<String, Optional<HistorySettings>> byTopicName = new HashMap<>(0);
+    private AddressSettings cachedSettings = AddressSettings.NONE;
+    private long bufferedBytes;
+
+    /** Starts at a random value, so that no other loop, start or shard uses the same numbers. */
+    private long nextNumber;
+
+    public HistoryRecorder(
+            LoopContext context, Supplier<MessageHistory.Catalog> catalog, Supplier<String> randomNames) {
+        this.context = context;
+        this.catalog = catalog;
+        this.randomNames = randomNames;
+        this.timer = new OneShotTimer(context.loop);
+    }
+
+    @Override
+    public boolean isOn() {
+        return !catalog.get().all().isEmpty();
+    }
+
+    // ---- sends
+
+    /**
+     * Gives a routed message its ID, if a history applies to it.
+     *
+     * @param whyNowhere explains an empty route
+     */
+    public void onSent(Message message, QueueProxy[] targets, String client, Supplier<String> whyNowhere) {
+        if (historyFor(message, targets) instanceof HistorySettings history) {
+            recordSend(message.historyId(newId(history)), HistoryEventKind.SENT, "", client,
+                    targets.length == 0 ? whyNowhere.get() : "", targets);
+        }
+    }
+
+    /** Records a message that has kept its ID, so that the history does not store it again. */
+    public void onReplayed(Message message, QueueProxy[] targets, String client) {
+        recordSend(message, HistoryEventKind.REPLAYED, "", client, "", targets);
+    }
+
+    /** Continues the history of a dead letter or a deferred message, unless its target has another one. */
+    public void onDeadLettered(Queue source, @Nullable HistoryId id, Message deadLetter, QueueProxy[] targets) {
+        if (!isOn()) {
+            return;
+        }
+        if (id != null) {
+            deadLetter.historyId(id.nextHop());
+        }
+        if (source.role() == QueueRole.DEFERRAL) {
+            return; // its send has the route
+        }
+        if (id != null) {
+            recordSend(deadLetter, HistoryEventKind.DEAD_LETTERED, source.name(), "",
+                    targets.length == 0 ? "the dead-letter exchange has no usable route" : "", targets);
+        }
+        if (targets.length > 0 && historyFor(deadLetter, targets) instanceof HistorySettings own
+                && (id == null || id.history() != own.key())) {
+            recordSend(deadLetter.historyId(newId(own)), HistoryEventKind.DEAD_LETTERED, source.name(), "", "",
+                    targets);
+        }
+    }
+
+    private HistoryId newId(HistorySettings history) {
+        if (nextNumber == 0) {
+            nextNumber = DuplicateId.of(randomNames.get() + context.loop.currentTimeMillis()).low();
+        }
+        return new HistoryId(history.key(), nextNumber++, (short) 0);
+    }
+
+    /** Returns the history with the longest age among those of the address and the queues. */
+    private @Nullable HistorySettings historyFor(Message message, QueueProxy[] targets) {
+        HistorySettings chosen = historyOfAddress(message);
+        for (QueueProxy target : targets) {
+            if (target.queue().history() instanceof HistorySettings own
+                    && (chosen == null || own.maxAgeMillis() >= chosen.maxAgeMillis())) {
+                chosen = own;
+            }
+        }
+        return chosen;
+    }
+
+    @SuppressWarnings("ReferenceEquality") // a change replaces the settings
+    private @Nullable HistorySettings historyOfAddress(Message message) {
+        AddressSettings settings = catalog.get().settings();
+        if (settings != cachedSettings || byQueueName.size() + byTopicName.size() > MAX_CACHED_ADDRESSES) {
+            cachedSettings = settings;
+            byQueueName.clear();
+            byTopicName.clear();
+        }
+        boolean queue = message.exchange().isEmpty();
+        RoutingType type = queue ? RoutingType.ANYCAST : RoutingType.MULTICAST;
+        if (message.address().length() > MAX_CACHED_CHARACTERS) {
+            return settings.historyOf(message.address(), type);
+        }
+        return (queue ? byQueueName : byTopicName)
+                .computeIfAbsent(message.address(), address -> Optional.ofNullable(settings.historyOf(address, type)))
+                .orElse(null);
+    }
+
+    private void recordSend(
+            Message message, HistoryEventKind kind, String source, String client, String reason, QueueProxy[] targets) {
+        if (targets.length > MAX_TARGETS) {
+            // Every queue must be named, because a user finds only the sends to queues that the user may read.
+            for (int from = 0; from < targets.length; from += MAX_TARGETS) {
+                recordSend(message, kind, source, client, "part of a larger fan-out",
+                        Arrays.copyOfRange(targets, from, Math.min(targets.length, from + MAX_TARGETS)));
+            }
+            return;
+        }
+        Function<String, @Nullable Object> values = message.format().selectorValues(message);
+        String[] texts = new String[EventBlockReader.FIRST_TARGET + targets.length];
+        texts[EventBlockReader.QUEUE] = source;
+        texts[EventBlockReader.CLIENT] = client;
+        texts[EventBlockReader.REASON] = reason;
+        texts[EventBlockReader.EXCHANGE] = message.exchange();
+        texts[EventBlockReader.ROUTING_KEY] = message.routingKey();
+        texts[EventBlockReader.MESSAGE_ID] = TraceKeys.id(values.apply("JMSMessageID"));
+        texts[EventBlockReader.CORRELATION_ID] = TraceKeys.id(values.apply("JMSCorrelationID"));
+        texts[EventBlockReader.TRACE_ID] = TraceKeys.traceId(values.apply("traceparent"));
+        texts[EventBlockReader.HEADER] = "";
+        texts[EventBlockReader.FORMAT] = message.format().name();
+        for (int i = EventBlockReader.FIRST_TARGET; i < texts.length; i++) {
+            texts[i] = targets[i - EventBlockReader.FIRST_TARGET].queue().name();
+        }
+        HistoryId id = requireNonNull(message.historyId());
+        if (catalog.get().find(id.history()) instanceof MessageHistory history) {
+            bufferOf(history).add(id, context.loop.currentTimeMillis(), kind, message, texts);
+            if (id.hop() == 0 && exceedsChunkIndex(message, DISPLACING_INDEX_PART)) {
+                discardOldest(history.messages().queue(), 2L * message.bodyBytes());
+            }
+        }
+    }
+
+    /** Records that a message does not enter a queue, or any queue if the name is empty. */
+    public void onDiscarded(@Nullable HistoryId id, String queue, String reason) {
+        if (id != null) {
+            record(id, context.loop.currentTimeMillis(), HistoryEventKind.DISCARDED, queue, "", reason);
+        }
+    }
+
+    public void onRefused(@Nullable HistoryId id, BrokerError error) {
+        if (id != null) {
+            onDiscarded(id, "", switch (error) {
+                case BrokerError.AddressFull _ -> "refused: the address is full";
+                case BrokerError.LimitReached limit -> "refused: the limit on " + limit.resource() + " is reached";
+                case BrokerError.Overloaded overload -> "refused for lack of " + overload.resource().description();
+                case BrokerError.Unavailable unavailable -> "refused: " + unavailable.reason();
+                default -> "refused";
+            });
+        }
+    }
+
+    /** Records the queues that the drop policy has removed from a route. */
+    public void onDropped(@Nullable HistoryId id, QueueProxy[] routed, QueueProxy[] remaining) {
+        if (id != null && routed.length > remaining.length) {
+            Set<QueueProxy> kept = Set.of(remaining);
+            Stream.of(routed).filter(each -> !kept.contains(each))
+                    .forEach(each -> onDiscarded(id, each.queue().name(), "the address is full"));
+        }
+    }
+
+    // ---- contents
+
+    /** Each large body needs memory for its chunks' positions, with which a history must not raise the memory alarm. */
+    private boolean exceedsChunkIndex(Message message, double part) {
+        return message.chunks() != null
+                && context.memory.budget().chunkIndexBytes().sum() > part * context.memory.budget().budgetBytes();
+    }
+
+    private static void discardOldest(Queue stream, long bytes) {
+        stream.loop().execute(() -> {
+            if (!stream.isRemoved() && !stream.isFrozen()) {
+                stream.shrinkStream(stream.gauges().readyBytes() - bytes);
+            }
+        });
+    }
+
+    /** Returns the stream that is to share the record of a message for this many queues, or null. */
+    public @Nullable QueueProxy streamFor(Message message, int queues) {
+        return message.historyId() instanceof HistoryId id && id.hop() == 0 && queues < MessageRecord.MAX_QUEUES
+                && !exceedsChunkIndex(message, MAX_INDEX_PART)
+                && catalog.get().find(id.history()) instanceof MessageHistory history ? history.messages() : null;
+    }
+
+    /**
+     * Adds a message to the result of {@link #streamFor}.
+     *
+     * @param position of a record that names the stream, or {@link BrokerJournal#NONE} if no queue needs a record
+     */
+    public void store(@Nullable QueueProxy stream, Message message, long position, int share) {
+        if (stream == null) {
+            if (message.historyId() instanceof HistoryId id && id.hop() == 0) {
+                onNotStored(id);
+            }
+        } else if (position != BrokerJournal.NONE) {
+            add(stream, message, position, share);
+        } else if (context.journal().isBacklogged() || !context.journal().fits(message, 1)
+                || !tryWrite(stream, message.withBodyOf(message).duplicateId(null))) {
+            // A transient producer does not wait for the disk, so its records must not delay the confirms of others.
+            onNotStored(requireNonNull(message.historyId()));
+        }
+    }
+
+    private void onNotStored(HistoryId id) {
+        context.counters.increment(Counter.MESSAGE_HISTORY_LOST);
+        record(id, context.loop.currentTimeMillis(), HistoryEventKind.NOT_STORED);
+    }
+
+    private boolean tryWrite(QueueProxy stream, Message message) {
+        long position = context.journal().append(message, new long[] {stream.queue().id()});
+        if (position != BrokerJournal.NONE) {
+            add(stream, message, position, context.journal().lastShare());
+        }
+        return position != BrokerJournal.NONE;
+    }
+
+    private void add(QueueProxy stream, Message message, long position, int share) {
+        List<CommittedMessage> reference =
+                List.of(new RecordReference(message.headerBytes(), message.bodyBytes(), position, share));
+        context.crossLoop.onSent(stream.home().loop, 0);
+        stream.run(context.loop, () -> {
+            stream.home().crossLoop.onReceived(context.crossLoop, 0);
+            stream.queue().enqueueIgnoringLengthLimit(reference, false);
+        });
+    }
+
+    // ---- events
+
+    @Override
+    public void record(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... texts) {
+        if (id == null) {
+            catalog.get().all().forEach(each -> bufferOf(each).add(null, timeMillis, kind, null, texts));
+        } else if (catalog.get().find(id.history()) instanceof MessageHistory history) {
+            bufferOf(history).add(id, timeMillis, kind, null, texts);
+        }
+    }
+
+    /** Writes an event about a history itself. */
+    public void mark(MessageHistory history, HistoryEventKind kind) {
+        bufferOf(history).add(null, context.loop.currentTimeMillis(), kind, null);
+        flush();
+    }
+
+    @Override
+    public void onLost(long timeMillis) {
+        catalog.get().all().forEach(each -> bufferOf(each).onLost(timeMillis));
+    }
+
+    private Buffer bufferOf(MessageHistory history) {
+        timer.start(TimeUnit.MILLISECONDS.toNanos(FLUSH_MILLIS), flushTask);
+        for (int i = 0; i < buffers.size(); i++) {
+            if (buffers.get(i).stream.equals(history.events())) {
+                return buffers.get(i);
+            }
+        }
+        buffers.add(new Buffer(history.events()));
+        return buffers.getLast();
+    }
+
+    @Override
+    public boolean tryCharge(int bytes) {
+        boolean fits =
+                context.counters.get(Counter.MESSAGE_HISTORY_BUFFER_BYTES) + bufferedBytes / 4 < MAX_BUFFER_BYTES;
+        release(fits ? -bytes : 0);
+        return fits;
+    }
+
+    @Override
+    public void release(int bytes) {
+        bufferedBytes -= bytes;
+        context.counters.add(Counter.MESSAGE_HISTORY_BUFFER_BYTES, -bytes);
+    }
+
+    @Override
+    public Set<Backlog> backlogs() {
+        return backlogs;
+    }
+
+    /** Writes as many events as the journal accepts. Call again when it has capacity. */
+    public void flush() {
+        for (Buffer each : List.copyOf(buffers)) {
+            if (each.flush()) {
+                buffers.remove(each);
+            }
+        }
+    }
+
+    /** Reports, on this loop, whether all events so far have reached their streams. */
+    public void flushAll(Consumer<Boolean> then) {
+        Completion recorded = Completion.of(context.loop, _ -> {
+            flush();
+            boolean complete = buffers.isEmpty();
+            context.afterAllLoops(() -> then.accept(complete));
+        });
+        for (Backlog each : backlogs) {
+            recorded.addPending();
+            each.afterRecorded(() -> recorded.succeed(context.loop));
+        }
+        recorded.seal();
+    }
+
+    /** The events of one history that are not in the journal yet. */
+    private final class Buffer {
+        private final QueueProxy stream;
+        private final int blockBytes = Math.min(BLOCK_BYTES, context.journal().maxChunkBytes());
+        private final ArrayDeque<Message> sealed = new ArrayDeque<>(2);
+        private @Nullable EventBlockWriter open;
+        private long lostSinceMillis = NO_GAP;
+
+        Buffer(QueueProxy stream) {
+            this.stream = stream;
+        }
+
+        void add(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, @Nullable Message sent,
+                String... texts) {
+            if (!tryCharge(0)) {
+                onLost(timeMillis);
+            } else if (append(id, timeMillis, kind, sent, texts) >= blockBytes) {
+                seal();
+                context.loop.execute(this::write);
+            }
+        }
+
+        /** Returns the size of the open block. */
+        private int append(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, @Nullable Message sent,
+                String... texts) {
+            int before = open == null ? -EventBlockWriter.OVERHEAD_BYTES : open.sizeBytes();
+            EventBlockWriter block = open == null ? new EventBlockWriter(timeMillis) : open;
+            open = block;
+            block.add(id, timeMillis, kind, sent, texts);
+            release(before - block.sizeBytes());
+            return block.sizeBytes();
+        }
+
+        void onLost(long timeMillis) {
+            lostSinceMillis = Math.min(lostSinceMillis, timeMillis);
+            context.counters.increment(Counter.MESSAGE_HISTORY_LOST);
+        }
+
+        private void seal() {
+            if (open instanceof EventBlockWriter block) {
+                open = null;
+                sealed.add(new Message(HistoryEventFormat.HISTORY_EVENTS, "", "", List.of(), NO_HEADER, block.finish(),
+                        true, 0, Message.NO_TTL, null).published(block.baseMillis));
+            }
+        }
+
+        /** Returns whether all sealed blocks are written. */
+        private boolean write() {
+            while (sealed.poll() instanceof Message block) {
+                if (!context.journal().fits(block, 1)) {
+                    onLost(block.publishedMillis());
+                } else if (!stream.queue().isRemoved() && !tryWrite(stream, block)) {
+                    sealed.addFirst(block);
+                    return false;
+                }
+                release(block.bodyBytes() + EventBlockWriter.OVERHEAD_BYTES);
+            }
+            return true;
+        }
+
+        /** Returns whether nothing is left. */
+        boolean flush() {
+            while (write()) {
+                if (open == null && lostSinceMillis == NO_GAP) {
+                    return true;
+                } else if (open == null) {
+                    append(null, context.loop.currentTimeMillis(), HistoryEventKind.GAP, null, "", "", "",
+                            Long.toString(lostSinceMillis));
+                    lostSinceMillis = NO_GAP;
+                }
+                seal();
+            }
+            return false;
+        }
+    }
+}

@@ -1,0 +1,8 @@
+/**
+ * Records and reads message histories. Each history is a stream of messages, which shares their journal records with
+ * their queues, and a stream of event blocks. Start at {@link io.sluicemq.broker.feature.history.HistoryRecorder}.
+ */
+@NullMarked
+package io.sluicemq.broker.feature.history;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,65 @@
+package io.sluicemq.broker.feature.link;
+
+import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.VirtualHost;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** A virtual host's queues for the topics and replies of links. Owned by the host's home loop. */
+@LoopOwned
+public final class BridgeQueueRegistry {
+
+    private final VirtualHost host;
+    private final Map<String, BridgeQueue> queues = new HashMap<>();
+    private final PartitionRegistry partitions;
+
+    public BridgeQueueRegistry(VirtualHost host) {
+        this.host = host;
+        this.partitions = new PartitionRegistry(host);
+    }
+
+    /** May be called from any loop. */
+    public PartitionRegistry partitions() {
+        return partitions;
+    }
+
+    void update(BridgeSession session, BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests,
+            CrossLoopCallback<@Nullable Void> done) {
+        queues.computeIfAbsent(spec.queue(), name -> new BridgeQueue(host, name)).update(session, spec, interests,
+                done);
+    }
+
+    void reauthorize(String name) {
+        BridgeQueue queue = queues.get(name);
+        if (queue != null) {
+            queue.requestSync();
+        }
+    }
+
+    void detach(BridgeSession session, String name) {
+        BridgeQueue queue = queues.get(name);
+        if (queue != null && queue.detach(session)) {
+            queues.remove(name);
+        }
+    }
+
+    /** See {@code BridgeBroker.retireLinkQueues}. */
+    public void retire(Predicate<QueueSpec> obsolete) {
+        for (QueueProxy proxy : host.table().queues()) {
+            QueueSpec spec = proxy.queue().spec();
+            if (BridgeQueueSpec.linkOf(spec) != null && !spec.exclusive() && obsolete.test(spec)) {
+                Objects.requireNonNullElseGet(queues.remove(spec.name()), () -> new BridgeQueue(host, spec.name()))
+                        .retire(proxy);
+            }
+        }
+    }
+}

@@ -1,0 +1,193 @@
+package io.sluicemq.broker.feature.link;
+
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.PublishRateLimit;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.TopicPatternSet;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Keeps a topic link flowing while some subscriptions are full or at a rate limit. The messages in transit overdraw them, and the sender
+ * holds back further messages of their topics.
+ */
+@LoopOwned
+final class FullSubscriptions {
+
+    /** Twice the bytes that a link has in transit. */
+    static final long MAX_EXCESS_BYTES = 8 << 20;
+
+    /** The patterns of one account after which a further topic makes the sender hold back all. */
+    private static final int MAX_TOPICS = 1024;
+
+    /** The most accounts, and patterns of each, that {@link #describe} names. */
+    private static final int MAX_DESCRIBED = 4;
+
+    /** The bindings of a full account, and their patterns plus the topics that have reached it in another way. */
+    private record Hold(List<Binding> bindings, TopicPatternSet topics) {}
+
+    /** The topics that are held back until a rate limit has made up for the messages that exceeded it. */
+    private static final class RateHold {
+        final TopicPatternSet topics = new TopicPatternSet();
+        long excessMessages;
+        Runnable cancel = () -> {};
+    }
+
+    private final Map<PublishRateLimit, RateHold> rateHolds = new LinkedHashMap<>(0);
+    private final BridgeSession session;
+    private final VirtualHost host;
+    private final BridgeQueueSpec spec;
+    private final long maxExcessMessages;
+    private final Runnable onChanged;
+    private final OverdrawnAccounts accounts;
+    private final TopologyRescan rescan;
+    private final Map<CapacityAccount, Hold> holds = new LinkedHashMap<>();
+
+    FullSubscriptions(BridgeSession session, BridgeQueueSpec spec, int maxInTransit, Runnable onChanged) {
+        this.session = session;
+        this.host = session.host();
+        this.spec = spec;
+        this.maxExcessMessages = 2L * maxInTransit;
+        this.onChanged = onChanged;
+        this.accounts = new OverdrawnAccounts(session.loop(), "link " + spec.link(), account -> {
+            holds.remove(account);
+            onChanged.run();
+        });
+        this.rescan = new TopologyRescan(host, () -> {
+            host.home().loop.send(session.loop(), this::releaseUnbound);
+            return host.table().exchanges().stream().mapToInt(each -> 1 + each.bindingCount()).sum();
+        });
+        session.loop().send(host.home().loop, rescan::start);
+        holdExceeded();
+    }
+
+    /** Otherwise each reconnection would add its messages in transit to the excess, until the whole link blocks. */
+    private void holdExceeded() {
+        // A link queue is left out, because it may be the one that leads back to the sender.
+        Stream.concat(host.table().queues().stream().map(each -> each.queue().account()),
+                host.multicastAccounts().stream())
+                .filter(account -> account.isExceeded() && account.limits().policy() != AddressFullPolicy.DROP
+                        && account.role() != QueueRole.LINK
+                        && bindingsOf(account).stream().anyMatch(this::concernsPeer) && accounts.add(account))
+                .forEach(this::hold);
+    }
+
+    /** Otherwise the account's policy applies to the link, so that no sender can make the excess grow. */
+    boolean mayOverdraw(CapacityAccount full, Message message) {
+        return mayOverdraw(full, message.sizeBytes(), maxExcessMessages);
+    }
+
+    static boolean mayOverdraw(CapacityAccount full, int sizeBytes, long maxExcessMessages) {
+        return full.kind() != CapacityAccount.Kind.VIRTUAL_HOST
+                && !(full.parent() instanceof CapacityAccount parent && parent.isExceeded())
+                && full.canEverFit(sizeBytes, 1)
+                && !full.isExceededBy(MAX_EXCESS_BYTES, maxExcessMessages);
+    }
+
+    void onOverdrawn(CapacityAccount account, Message message) {
+        if (accounts.add(account)) {
+            hold(account);
+        }
+        // The message may have come through a divert or another exchange.
+        String topic = BridgeQueueSpec.topicName(message.exchange(), message.routingKey());
+        if (holds.get(account) instanceof Hold hold && hold.topics.match(topic) == null) {
+            hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
+            onChanged.run();
+        }
+    }
+
+    /** Returns false for a sender that does not hold back the topic, which then waits like any producer. */
+    boolean tryExceed(PublishRateLimit limit, Message message) {
+        RateHold hold = rateHolds.computeIfAbsent(limit, _ -> new RateHold());
+        RateLimiter.Turn end = limit.limiter().reserve(session.loop(), 0, 0);
+        hold.cancel.run();
+        hold.cancel = end::stopWaiting;
+        end.await(() -> {
+            rateHolds.remove(limit);
+            onChanged.run();
+        });
+        String topic = BridgeQueueSpec.topicName(message.exchange(), message.routingKey());
+        if (hold.topics.match(topic) == null) {
+            hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
+            onChanged.run();
+        }
+        return ++hold.excessMessages <= maxExcessMessages;
+    }
+
+    private void hold(CapacityAccount account) {
+        Hold hold = new Hold(bindingsOf(account), new TopicPatternSet());
+        if (hold.bindings.size() < MAX_TOPICS) {
+            hold.bindings.stream().filter(this::concernsPeer)
+                    .forEach(each -> hold.topics.add(BridgeQueueSpec.topicName(each.source(), each.routingKey())));
+        }
+        holds.put(account, hold);
+        onChanged.run();
+    }
+
+    /** A topic or an exchange counts as bound to itself. */
+    private List<Binding> bindingsOf(CapacityAccount account) {
+        String name = account.name();
+        return switch (account.kind()) {
+            case TOPIC -> List.of(Binding.toQueue(AddressOperations.TOPIC_EXCHANGE, name, name));
+            case EXCHANGE -> List.of(Binding.toQueue(name, name, name));
+            case QUEUE, VIRTUAL_HOST -> host.table().bindingsToQueue(name);
+        };
+    }
+
+    /** The peer learns only of the bindings that could be its interests. */
+    private boolean concernsPeer(Binding binding) {
+        boolean linked = BridgeBindings.isTopicExchange(binding.source())
+                ? BridgeBindings.narrow(spec, binding.routingKey()) != null
+                : spec.includes(binding.source(), "");
+        return linked && InterestWatch.mayKnow(
+                session.principal().permissionsIn(host.name(), ""), binding.source(), binding.routingKey());
+    }
+
+    /** A subscription that stays full must not hold back a topic that it no longer receives. */
+    private void releaseUnbound() {
+        for (CapacityAccount account : List.copyOf(holds.keySet())) {
+            if (holds.get(account) instanceof Hold hold
+                    && !new HashSet<>(bindingsOf(account)).containsAll(hold.bindings)) {
+                hold(account);
+            }
+        }
+    }
+
+    List<String> heldTopics() {
+        return Stream
+                .concat(holds.values().stream().map(Hold::topics), rateHolds.values().stream().map(hold -> hold.topics))
+                .flatMap(topics -> topics.patterns().stream()).distinct().toList();
+    }
+
+    String describe() {
+        Stream<String> byCapacity = holds.entrySet().stream()
+                .filter(each -> !each.getValue().topics.patterns().isEmpty())
+                .limit(MAX_DESCRIBED)
+                .map(each -> describe(each.getValue().topics, OverdrawnAccounts.describe(each.getKey())));
+        Stream<String> byRate = rateHolds.entrySet().stream().limit(MAX_DESCRIBED)
+                .map(each -> describe(each.getValue().topics, each.getKey().describe()));
+        return Stream.concat(byCapacity, byRate).collect(Collectors.joining("; "));
+    }
+
+    private static String describe(TopicPatternSet topics, String cause) {
+        return "topics " + topics.patterns().stream().limit(MAX_DESCRIBED).toList() + " are blocked by " + cause;
+    }
+
+    void close() {
+        accounts.close();
+        rateHolds.values().forEach(hold -> hold.cancel.run());
+        session.loop().send(host.home().loop, rescan::stop);
+    }
+}

@@ -1,0 +1,36 @@
+package io.sluicemq.broker.feature.link;
+
+import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.queue.Queue;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/** Visits the loops in turn to list and release in-doubt messages; see {@code BridgeBroker.inDoubt}. */
+public record InDoubtQuery(
+        List<LoopContext> contexts,
+        Predicate<InDoubtMessages> release,
+        CrossLoopCallback<List<InDoubtMessages>> response) {
+
+    /** Call on the loop of {@code response}. */
+    public void start() {
+        visit(response.callerLoop(), 0, new ArrayList<>());
+    }
+
+    private void visit(Loop here, int index, List<InDoubtMessages> found) {
+        if (index == contexts.size()) {
+            response.done(here, found);
+            return;
+        }
+        LoopContext context = contexts.get(index);
+        here.send(context.loop, () -> {
+            for (Queue queue : context.queues.stream().filter(Queue::hasBridges).toList()) {
+                queue.bridges().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
+            }
+            visit(context.loop, index + 1, found);
+        });
+    }
+}

@@ -1,0 +1,139 @@
+package io.sluicemq.broker.feature.link;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Derives this node's interests from its bindings or reply routes on the home loop, and reports them to a session. */
+@LoopOwned
+final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperations.Resource {
+
+    private record InterestKey(String exchange, String key, boolean durable) {}
+
+    private final SessionBridgeOperations links;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final BridgeQueueSpec spec;
+    private final Consumer<List<BridgeInterest>> listener;
+    private final TopologyRescan rescan;
+
+    /** Accessed only on the home loop. */
+    private @Nullable Map<InterestKey, BridgeInterest> reported;
+
+    InterestWatch(SessionBridgeOperations links, BridgeQueueSpec spec, Consumer<List<BridgeInterest>> listener) {
+        this.links = links;
+        this.host = links.session.host();
+        this.loop = links.session.loop();
+        this.spec = spec;
+        this.listener = listener;
+        this.rescan = new TopologyRescan(host, this::scan);
+    }
+
+    void start() {
+        loop.send(host.home().loop, rescan::start);
+    }
+
+    @Override
+    public void close() {
+        links.resources.remove(this);
+        loop.send(host.home().loop, rescan::stop);
+    }
+
+    @Override
+    public void accessChanged() {
+        loop.send(host.home().loop, rescan::onRoutesChanged);
+    }
+
+    private int scan() {
+        Map<InterestKey, BridgeInterest> found = new LinkedHashMap<>();
+        int examined = spec.isForReplies() ? scanNodes(found) : scanBindings(found);
+        if (!found.equals(reported)) {
+            reported = found;
+            List<BridgeInterest> interests = List.copyOf(found.values());
+            host.home().loop.send(loop, () -> {
+                if (links.resources.contains(this)) {
+                    listener.accept(interests);
+                }
+            });
+        }
+        return examined;
+    }
+
+    private int scanNodes(Map<InterestKey, BridgeInterest> found) {
+        if (spec.maxHops() == 1) {
+            rescan.stop(); // every other node is at least one hop away already
+            return 0;
+        }
+        List<BridgeInterest> nodes = host.replyRoutes().nodes();
+        nodes.forEach(node -> add(found, node, node.key()));
+        return nodes.size();
+    }
+
+    private int scanBindings(Map<InterestKey, BridgeInterest> found) {
+        RoutingTable<QueueProxy> table = host.table();
+        int examined = table.exchangeCount();
+        VirtualHostPermissions granted = links.session.principal().permissionsIn(host.name(), "");
+        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+            if (BridgeBindings.isRelevant(spec, exchange)) {
+                examined += exchange.bindingCount();
+                for (Binding binding : exchange.bindings()) {
+                    String key = BridgeBindings.isTopicExchange(exchange.name())
+                            ? BridgeBindings.narrow(spec, shorten(binding.routingKey()))
+                            : binding.routingKey();
+                    if (key != null && mayKnow(granted, exchange.name(), key)
+                            && !BridgeBindings.crossesAsQueue(spec, host.rules(), binding.destination())
+                            && BridgeBindings.toInterest(table, binding) instanceof BridgeInterest interest) {
+                        add(found, interest, key);
+                    }
+                }
+            }
+        }
+        return examined;
+    }
+
+    /** Replaces the last words of a long MQTT filter by {@code #}, so that it fits a frame and a peer's binding. */
+    private static String shorten(String key) {
+        if (PublishDestination.fits(key)) {
+            return key;
+        }
+        return key.substring(0, key.lastIndexOf('.', PublishDestination.truncate(key).length() - 2) + 1) + "#";
+    }
+
+    /** The peer learns of a subscription only if its user has a permission for some of the messages. */
+    static boolean mayKnow(VirtualHostPermissions granted, String exchange, String key) {
+        return Stream.of(Permission.WRITE, Permission.READ)
+                .anyMatch(permission -> granted.allowsExchange(permission, exchange)
+                        || BridgeBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
+    }
+
+    /** Keeps the nearest of equal interests. */
+    private void add(Map<InterestKey, BridgeInterest> found, BridgeInterest interest, String key) {
+        if (interest.mayReach(requireNonNull(spec.peerNode()), spec.maxHops())) {
+            List<String> via = new ArrayList<>(interest.via());
+            via.add(host.nodeId());
+            found.merge(
+                    new InterestKey(interest.exchange(), key, interest.durable()),
+                    new BridgeInterest(interest.exchange(), key, interest.durable(), via),
+                    (one, other) -> one.via().size() <= other.via().size() ? one : other);
+        }
+    }
+}

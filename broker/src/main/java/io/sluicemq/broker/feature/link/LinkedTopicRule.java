@@ -1,0 +1,115 @@
+package io.sluicemq.broker.feature.link;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MessageRouter;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.options.BridgeQueueFilter;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the linked topics that a message reaches: its own, and those behind exchange-to-exchange bindings, alternate
+ * exchanges and diverts. The message records them, so that a later change of the routes does not affect it.
+ */
+record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements BridgeQueueFilter.Rule {
+
+    private record Topic(String exchange, String key) {}
+
+    @Override
+    public boolean accepts(Message message) {
+        return spec.mayCross(message)
+                && (spec.isForReplies() || spec.includes(message.exchange(), message.routingKey())
+                        || !isDirect(message)
+                                && routed(message).anyMatch(topic -> spec.includes(topic.exchange, topic.key)));
+    }
+
+    @Override
+    public void recordTopics(Message message) {
+        List<String> earlier = Objects.requireNonNullElse(message.linkedTopics(), List.of());
+        if (spec.isForReplies() || isDirect(message)) {
+            message.linkedTopics(earlier);
+        } else {
+            List<Topic> ofOtherLinks = decode(earlier).toList();
+            message.linkedTopics(encode(routed(message)
+                    .filter(topic -> spec.transfers(topic.exchange, topic.key) || ofOtherLinks.contains(topic))));
+        }
+    }
+
+    private static List<String> encode(Stream<Topic> topics) {
+        return topics.flatMap(topic -> Stream.of(topic.exchange, topic.key)).toList();
+    }
+
+    private static Stream<Topic> decode(List<String> names) {
+        return IntStream.range(0, names.size() / 2).mapToObj(i -> new Topic(names.get(2 * i), names.get(2 * i + 1)));
+    }
+
+    @Override
+    public @Nullable List<String> topicsOf(Message message) {
+        if (!spec.mayCross(message)) {
+            return null;
+        }
+        boolean own = spec.transfers(message.exchange(), message.routingKey());
+        if (spec.isForReplies() || own && List.of().equals(message.linkedTopics())) {
+            return List.of();
+        }
+        List<Topic> topics = reached(message).filter(topic -> spec.transfers(topic.exchange, topic.key)).toList();
+        if (topics.isEmpty() && !own && !excludes(message)) {
+            topics = formerTopic(message);
+        }
+        return topics.isEmpty() && !own
+                ? null
+                : encode(topics.stream());
+    }
+
+    @Override
+    public boolean excludes(Message message) {
+        // A topic within the pattern that is not transferred has been excluded, and must not cross as another topic.
+        return !spec.mayCross(message) || Stream
+                .concat(Stream.of(new Topic(message.exchange(), message.routingKey())), reached(message))
+                .anyMatch(topic -> spec.isWithinPattern(topic.exchange, topic.key));
+    }
+
+    @Override
+    public boolean needsOwnCopy() {
+        return spec.foreignPeer();
+    }
+
+    /** Whether the message certainly reaches no address but its own. */
+    private boolean isDirect(Message message) {
+        RoutingTable<QueueProxy> table = host.table();
+        return table.exchange(message.exchange()) instanceof Exchange<QueueProxy> exchange
+                && table.routeStamp(exchange) != null && !host.rules().mayDivert(message);
+    }
+
+    /** A message has no record if an earlier version stored it, or if it was queued before the link started. */
+    private Stream<Topic> reached(Message message) {
+        return message.linkedTopics() instanceof List<String> recorded ? decode(recorded) : routed(message);
+    }
+
+    private Stream<Topic> routed(Message message) {
+        RoutingTable<QueueProxy> table = host.table();
+        return MessageRouter.trace(table, host.rules(), message, false).stream()
+                .flatMap(step -> step.exchanges().stream().map(exchange -> new Topic(exchange, step.key())))
+                .filter(topic -> !requireNonNull(table.exchange(topic.exchange)).isInternal())
+                .distinct();
+    }
+
+    /** If the route that led to the queue is gone, the queue's bindings may still identify one topic. */
+    private List<Topic> formerTopic(Message message) {
+        List<Topic> candidates = host.table().bindingsToQueue(spec.queue()).stream()
+                .map(binding -> new Topic(binding.source(), message.routingKey()))
+                .filter(topic -> spec.includes(topic.exchange, topic.key))
+                .distinct()
+                .toList();
+        return candidates.size() == 1 ? candidates : List.of();
+    }
+}

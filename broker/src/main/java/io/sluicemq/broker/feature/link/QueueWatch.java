@@ -1,0 +1,178 @@
+package io.sluicemq.broker.feature.link;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.feature.link.queue.DemandTracker;
+import io.sluicemq.broker.host.TopologyListener;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.queue.Queue;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Finds matching queues on the topology's loop and relays their demand. Its state is owned by the session's loop. */
+@LoopOwned
+final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOperations.Resource, TopologyListener {
+
+    private final SessionBridgeOperations links;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final QueueWatchSpec spec;
+    private final BridgeOperations.QueueListener listener;
+    private final Map<String, WatchedQueue> queues = new LinkedHashMap<>();
+    /** The selected names, owned by the topology's loop; null if the specification selects the queues. */
+    private final @Nullable Set<String> selection;
+    private boolean closed;
+
+    QueueWatch(SessionBridgeOperations links, QueueWatchSpec spec, BridgeOperations.QueueListener listener,
+            boolean bySelection) {
+        this.selection = bySelection ? new HashSet<>() : null;
+        this.links = links;
+        this.host = links.session.host();
+        this.loop = links.session.loop();
+        this.spec = spec;
+        this.listener = listener;
+    }
+
+    void start() {
+        loop.send(host.home().loop, () -> {
+            host.topologyListeners().add(this);
+            if (selection == null) {
+                host.table().queues().forEach(this::onQueueAdded);
+            }
+        });
+    }
+
+    @Override
+    public void select(String name, boolean selected) {
+        Set<String> names = requireNonNull(selection);
+        loop.send(host.home().loop, () -> {
+            if (selected) {
+                host.partition().onOffered(name);
+            }
+            if (selected && names.add(name) && host.table().queue(name) instanceof QueueProxy proxy) {
+                onQueueAdded(proxy);
+            } else if (!selected && names.remove(name)) {
+                loop.execute(() -> remove(name));
+            }
+        });
+    }
+
+    private void remove(String name) {
+        if (queues.get(name) instanceof WatchedQueue watched) {
+            watched.relay(null);
+            watched.proxy.run(loop, () -> watched.proxy.queue().bridges().demand().remove(watched));
+        }
+    }
+
+    @Override
+    public void onQueueAdded(QueueProxy proxy) {
+        Queue queue = proxy.queue();
+        boolean watched = selection != null
+                ? selection.contains(queue.name()) && proxy.isShared()
+                : isLinkable(proxy) && !queue.options().stream()
+                        && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
+        if (watched) {
+            loop.execute(() -> add(proxy));
+        }
+    }
+
+    /** Exclusive, temporary and subscription queues belong to local clients, and internal ones to the broker. */
+    static boolean isLinkable(QueueProxy proxy) {
+        Queue queue = proxy.queue();
+        return queue.owner() == null
+                && !proxy.ownership().is(Ownership.Kind.TEMPORARY)
+                && !proxy.ownership().is(Ownership.Kind.INTERNAL)
+                && proxy.ownership().user() == null
+                && queue.spec().routingType() == RoutingType.ANYCAST;
+    }
+
+    @Override
+    public void accessChanged() {
+        for (WatchedQueue each : List.copyOf(queues.values())) {
+            if (each.withheld instanceof QueueDemand demand) {
+                each.relay(demand);
+            }
+        }
+    }
+
+    private void add(QueueProxy proxy) {
+        // A deleted queue's last event comes from a different loop, and may arrive after its successor.
+        WatchedQueue deleted = queues.get(proxy.queue().name());
+        if (deleted != null) {
+            deleted.relay(null);
+        }
+        if (!closed) {
+            WatchedQueue watched = new WatchedQueue(proxy);
+            queues.put(proxy.queue().name(), watched);
+            proxy.run(loop, () -> proxy.queue().bridges().demand().add(watched));
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        links.resources.remove(this);
+        loop.send(host.home().loop, () -> host.topologyListeners().remove(this));
+        for (WatchedQueue each : queues.values()) {
+            each.proxy.run(loop, () -> each.proxy.queue().bridges().demand().remove(each));
+        }
+        queues.clear();
+    }
+
+    private final class WatchedQueue implements DemandTracker.Watcher {
+        private final QueueProxy proxy;
+        private boolean announced;
+        /** The latest demand while the link's user may not know of the queue, or null. */
+        private @Nullable QueueDemand withheld;
+
+        WatchedQueue(QueueProxy proxy) {
+            this.proxy = proxy;
+        }
+
+        @Override
+        public QueueWatchSpec spec() {
+            return spec;
+        }
+
+        @Override
+        public boolean isPartition() {
+            return selection != null;
+        }
+
+        @Override
+        public void report(@Nullable QueueDemand demand) {
+            if (demand == null) {
+                loop.execute(() -> relay(null)); // the deletion may be a call of this session
+            } else {
+                proxy.home().loop.send(loop, () -> relay(demand));
+            }
+        }
+
+        void relay(@Nullable QueueDemand demand) {
+            String name = proxy.queue().name();
+            if (demand == null) {
+                if (queues.remove(name, this) && announced) {
+                    listener.onRemoved(name);
+                }
+            } else if (queues.get(name) == this) {
+                announced = announced || links.session.topology().mayInspectQueue(name);
+                withheld = announced ? null : demand;
+                if (announced) {
+                    listener.onDemand(name, demand);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package io.sluicemq.broker.feature.link;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.host.TopologyListener;
+import io.sluicemq.broker.host.VirtualHost;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Repeats a scan of the topology after changes. It pauses in proportion to the size of each scan, so that a series of
+ * changes costs a bounded share of the home loop, which owns it.
+ */
+@LoopOwned
+final class TopologyRescan implements TopologyListener {
+
+    private static final long PAUSE_NANOS_PER_ITEM = TimeUnit.MICROSECONDS.toNanos(50);
+
+    /** Smaller scans are repeated without a pause. */
+    private static final int FREE_ITEMS = 32;
+
+    private final VirtualHost host;
+    private final Loop loop;
+    private final IntSupplier scan;
+    private Loop.@Nullable Timer timer;
+    private long notBeforeNanos;
+
+    /** {@code scan} returns the number of items that it examined. */
+    TopologyRescan(VirtualHost host, IntSupplier scan) {
+        this.host = host;
+        this.loop = host.home().loop;
+        this.scan = scan;
+        this.notBeforeNanos = loop.nanoTime();
+    }
+
+    /** Requests a scan, and another after each later change. */
+    void start() {
+        host.topologyListeners().add(this);
+        onRoutesChanged();
+    }
+
+    void stop() {
+        host.topologyListeners().remove(this);
+        if (timer != null) {
+            timer.cancel();
+            timer = null;
+        }
+    }
+
+    @Override
+    public void onRoutesChanged() {
+        if (timer == null) {
+            timer = loop.schedule(Math.max(0, notBeforeNanos - loop.nanoTime()), () -> {
+                timer = null;
+                long pause = PAUSE_NANOS_PER_ITEM * (scan.getAsInt() - FREE_ITEMS);
+                notBeforeNanos = loop.nanoTime() + pause;
+            });
+        }
+    }
+}

@@ -1,0 +1,5 @@
+/** A session's side of links to other brokers: watches, link consumers and inbound streams. */
+@NullMarked
+package io.sluicemq.broker.feature.link;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,291 @@
+package io.sluicemq.broker.feature.link.queue;
+
+import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.bridge.QueueWatchSpec.Detail;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Reports a queue's demand to its watchers at the end of each iteration in which it changed. */
+@LoopOwned
+public final class DemandTracker {
+
+    /** How long a polling client counts as demand. */
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** How long a get or a drain waits for a message that another partition offers. */
+    private static final long TRANSFER_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    /** Called on the queue's loop. */
+    public interface Watcher {
+        QueueWatchSpec spec();
+
+        /** Returns whether it stands for another partition that offers messages. */
+        boolean isPartition();
+
+        /** Reports the demand, or null if the queue was deleted. */
+        void report(@Nullable QueueDemand demand);
+    }
+
+    private static final class WatchState {
+        final Watcher watcher;
+        final QueueWatchSpec spec;
+        long consumed;
+        long lastReadyMillis;
+        @Nullable
+        QueueDemand reported;
+
+        WatchState(Watcher watcher) {
+            this.watcher = watcher;
+            this.spec = watcher.spec();
+        }
+    }
+
+    /** Stays active for {@link #POLL_NANOS} after each request. */
+    private final class RecentPoll {
+        private Loop.@Nullable Timer timer;
+        private long untilNanos;
+
+        void renew() {
+            untilNanos = queue.loop().nanoTime() + POLL_NANOS;
+            if (timer == null) {
+                check();
+                onChanged();
+            }
+        }
+
+        private void check() {
+            long remaining = untilNanos - queue.loop().nanoTime();
+            timer = remaining > 0 ? queue.loop().schedule(remaining, this::check) : null;
+            if (timer == null) {
+                links.rescan();
+            }
+        }
+
+        boolean isActive() {
+            return timer != null;
+        }
+    }
+
+    private final QueueState queue;
+    private final QueueBridges links;
+    private final Map<QueueConsumer, Loop.Timer> awaitingTransfer = new HashMap<>(0);
+    private final List<WatchState> watches = new ArrayList<>(1);
+    private final RecentPoll gets = new RecentPoll();
+    private final RecentPoll drains = new RecentPoll();
+    private int lastMessageBytes = 16 << 10;
+    private boolean scheduled;
+
+    DemandTracker(QueueBridges links) {
+        this.queue = links.queue;
+        this.links = links;
+        queue.account().gate().setStarvedCondition(this::isStarved);
+    }
+
+    /** Returns whether consumers could take a message from another broker, but none of the ready ones. */
+    private boolean isStarved() {
+        return queue.ready.size() > 0 && watches.stream().anyMatch(
+                each -> each.reported instanceof QueueDemand now && now.freeCredit() > 0 && now.ready() == 0);
+    }
+
+    public void add(Watcher watcher) {
+        if (queue.isRemoved()) {
+            watcher.report(null);
+        } else {
+            watches.add(new WatchState(watcher));
+            onWatchesChanged();
+        }
+    }
+
+    public void remove(Watcher watcher) {
+        watches.removeIf(each -> each.watcher.equals(watcher));
+        onWatchesChanged();
+    }
+
+    private void onWatchesChanged() {
+        if (links.supply() instanceof SupplyTracker supply) {
+            supply.setHasUpstream(watches.stream()
+                    .anyMatch(each -> !each.watcher.isPartition() && each.spec.detail() != Detail.EXISTENCE));
+        }
+        onChanged();
+    }
+
+    void onRemoved() {
+        watches.forEach(each -> each.watcher.report(null));
+        watches.clear();
+    }
+
+    public void onGet(QueueConsumer receiver) {
+        gets.renew();
+        awaitTransfer(receiver);
+    }
+
+    public void onDrain(QueueConsumer consumer) {
+        drains.renew();
+        if (consumer.hasDemand()) {
+            awaitTransfer(consumer);
+        }
+    }
+
+    /** Keeps a request from finding the queue empty before another partition has had time to serve it. */
+    private void awaitTransfer(QueueConsumer consumer) {
+        if (!consumer.awaitsTransfer && watches.stream().anyMatch(each -> each.watcher.isPartition())) {
+            consumer.awaitsTransfer = true;
+            awaitingTransfer.put(consumer, queue.loop().schedule(TRANSFER_WAIT_NANOS, () -> {
+                endWait(consumer);
+                links.dispatcher.serveGets();
+                links.rescan();
+            }));
+            onChanged();
+        }
+    }
+
+    private void endWait(QueueConsumer consumer) {
+        if (consumer.awaitsTransfer && awaitingTransfer.remove(consumer) instanceof Loop.Timer timer) {
+            consumer.awaitsTransfer = false;
+            timer.cancel();
+        }
+    }
+
+    boolean hasWaitingGet() {
+        return links.dispatcher.pendingGets() > 0;
+    }
+
+    boolean hasRecentGet() {
+        return gets.isActive();
+    }
+
+    public void onDispatched(QueueEntry entry) {
+        lastMessageBytes = entry.windowBytes();
+        endWait(entry.assignedConsumer());
+        for (int i = 0; i < watches.size(); i++) {
+            WatchState watch = watches.get(i);
+            if (isDemand(entry.assignedConsumer(), watch)) {
+                watch.consumed++;
+                watch.lastReadyMillis =
+                        watch.watcher.isPartition() ? OldestMessageAge.readySinceMillis(entry.message) : 0;
+            }
+        }
+        onChanged();
+    }
+
+    public void onChanged() {
+        if (!scheduled && !watches.isEmpty()) {
+            scheduled = true;
+            queue.loop().atIterationEnd(this::report);
+        }
+    }
+
+    private void report() {
+        scheduled = false;
+        if (!awaitingTransfer.isEmpty() && queue.ready.size() > 0) {
+            links.dispatcher.serveGets();
+        }
+        int upstreams = 0;
+        for (WatchState watch : watches) {
+            upstreams += watch.spec.detail() == Detail.CAPACITY && hasDemand(watch) ? 1 : 0;
+        }
+        for (WatchState watch : List.copyOf(watches)) {
+            if (!queue.isRemoved() && (watch.reported == null || watch.spec.detail() != Detail.EXISTENCE)) {
+                QueueDemand now = measure(watch, upstreams);
+                if (watch.reported == null || differs(watch.reported, now, watch.spec.detail())) {
+                    watch.reported = now;
+                    watch.watcher.report(now);
+                }
+            }
+        }
+        if (queue.account().hasWaiters() && isStarved()) {
+            queue.account().gate().scheduleGrants();
+        }
+    }
+
+    private static boolean differs(QueueDemand before, QueueDemand now, Detail detail) {
+        if (detail == Detail.CAPACITY && now.hasDemand()) {
+            return !before.equals(now);
+        }
+        return !before.sources().equals(now.sources());
+    }
+
+    /** Returns whether a consumer counts for a watch. */
+    private static boolean isDemand(QueueConsumer consumer, WatchState watch) {
+        if (consumer.linkRule == null) {
+            return !consumer.browses();
+        }
+        for (DemandSource source : sourcesOf(consumer, watch)) {
+            if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static List<DemandSource> sourcesOf(QueueConsumer consumer, WatchState watch) {
+        if (consumer.linkRule instanceof ForwardingRule rule) {
+            // To a linked broker all partitions are one node, and to the other partitions its link is a consumer.
+            return rule.isBetweenShards() == watch.watcher.isPartition() ? rule.sources : rule.localSources();
+        }
+        MessageFilter filter = consumer.spec().filter();
+        return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));
+    }
+
+    private boolean hasDemand(WatchState watch) {
+        return gets.isActive() || queue.consumers.all().stream().anyMatch(consumer -> isDemand(consumer, watch));
+    }
+
+    private QueueDemand measure(WatchState watch, int upstreams) {
+        boolean polled = gets.isActive();
+        long free = watch.watcher.isPartition() ? links.dispatcher.pendingGets() : polled || drains.isActive() ? 1 : 0;
+        long candidates = polled ? queue.ready.size() : 0;
+        Map<String, DemandSource> sources = new TreeMap<>();
+        if (polled) {
+            sources.put(DemandSource.ALL, DemandSource.LOCAL);
+        }
+        for (QueueConsumer consumer : queue.consumers.all()) {
+            if (!isDemand(consumer, watch) || !queue.consumers.isEligible(consumer)) {
+                continue;
+            }
+            free += consumer.freeCredit(lastMessageBytes);
+            candidates = Math.max(candidates, unexamined(consumer));
+            for (DemandSource source : sourcesOf(consumer, watch)) {
+                if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
+                    sources.merge(source.selector(), source, DemandSource::nearer);
+                }
+            }
+        }
+        if (sources.get(DemandSource.ALL) instanceof DemandSource all) {
+            // A selector matters only if it reaches further than the demand for all messages.
+            sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
+        }
+        return new QueueDemand(queue.durable, List.copyOf(sources.values()), free, watch.consumed, candidates,
+                upstreams, watch.lastReadyMillis);
+    }
+
+    /** Returns an upper bound of the ready messages that match a consumer and whose group it may receive. */
+    private long unexamined(QueueConsumer consumer) {
+        if (!consumer.filters() && !queue.groups.anyReady()) {
+            return queue.ready.size();
+        }
+        long count = 0;
+        for (int level = 0; level < queue.ready.levels(); level++) {
+            long present = queue.ready.resident(level)
+                    + (queue.ready.hasPaged(level) ? queue.ready.paged(level).size() : 0L);
+            count += consumer.idle
+                    ? 0
+                    : Math.min(present, queue.ready.nextSequence(level) - consumer.cursor().next(level));
+        }
+        return count;
+    }
+}

@@ -1,0 +1,133 @@
+package io.sluicemq.broker.feature.link.queue;
+
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
+import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.ShardPath;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.settings.options.BridgeQueueFilter;
+import java.util.List;
+import java.util.function.Predicate;
+import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which messages a link may take. A message does not go to a node on its path, or beyond the hop limit. The
+ * exception is a message that nothing else on this broker can take: it follows the demand, with a new path.
+ */
+@LoopOwned
+final class ForwardingRule implements Predicate<QueueEntry> {
+
+    /** Bounds the set of skipped messages to about 1 MiB. Beyond it the link stops until it reconnects. */
+    private static final int MAX_SKIPPED = 1 << 16;
+
+    private final QueueBridges links;
+    private final BridgeConsumerSpec spec;
+    private final List<String> newPath;
+    private final LongHashSet skipped;
+    private final Runnable onExcluded;
+
+    /** Whether the peer has a consumer for every message that passes the link's filter. */
+    private final boolean mayReturn;
+    /** The link's demand; empty if it has none. */
+    List<DemandSource> sources;
+
+    /** Whether a message was excluded for its path since the last scan began. */
+    boolean excludedByPath;
+
+    /** Null until the peer has a full subscription. */
+    @Nullable
+    HeldTopics held;
+
+    ForwardingRule(QueueBridges links, BridgeConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
+        this.links = links;
+        this.spec = spec;
+        this.newPath = List.of(node);
+        this.skipped = skipped;
+        this.onExcluded = onExcluded;
+        this.sources = spec.sources();
+        this.mayReturn = sources.stream().anyMatch(DemandSource::takesAll)
+                || sources.stream().allMatch(DemandSource::hasSelector);
+    }
+
+    @Override
+    public boolean test(QueueEntry entry) {
+        if (isSkipped(entry) || held != null && held.holds(entry)) {
+            return false;
+        }
+        if (allowsPath(entry.message) || mayReturn && !sources.isEmpty() && isStranded(entry)) {
+            return true;
+        }
+        if (!excludedByPath) {
+            excludedByPath = true;
+            onExcluded.run();
+        }
+        return false;
+    }
+
+    boolean isBetweenShards() {
+        return spec.isBetweenShards();
+    }
+
+    /** Returns the demand as if local consumers had it. A link that forwards regardless of demand takes everything. */
+    List<DemandSource> localSources() {
+        return spec.sources().isEmpty() && !isBetweenShards()
+                ? List.of(DemandSource.LOCAL)
+                : sources.stream().map(each -> new DemandSource(each.selector(), List.of())).toList();
+    }
+
+    private boolean allowsPath(Message message) {
+        List<String> path = message.path();
+        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
+            return !ShardPath.hasMoved(path) || supply.isDraining();
+        }
+        // A link's own queue has no other consumers; its filter discards what must not be forwarded.
+        return path.isEmpty() || links.queue.options().filter() instanceof BridgeQueueFilter
+                || ShardPath.nodes(path).size() < spec.maxHops() && !path.contains(spec.peerNode());
+    }
+
+    private boolean isStranded(QueueEntry entry) {
+        if (isBetweenShards() ? links.demand().hasWaitingGet() : links.demand().hasRecentGet()) {
+            return false;
+        }
+        for (QueueConsumer other : links.queue.consumers.all()) {
+            boolean candidate = other.linkRule instanceof ForwardingRule rule
+                    ? !rule.sources.isEmpty() && rule.allowsPath(entry.message)
+                    : other.isLocal() && links.queue.consumers.isEligible(other);
+            // A partition pulls only for free credit, so a message cannot circulate among stalled consumers.
+            if (candidate && (!isBetweenShards() || other.freeCredit(1) > 0) && other.matches(entry)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Returns the path with which a message leaves this node. */
+    List<String> nextPath(QueueEntry entry) {
+        Message message = entry.message;
+        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
+            return ShardPath.next(entry, !supply.isDraining());
+        } else if (message.path().isEmpty() || !allowsPath(message)) {
+            return newPath;
+        }
+        List<String> path = ShardPath.nodes(message.path());
+        path.addAll(newPath);
+        return path;
+    }
+
+    void skip(QueueEntry entry) {
+        skipped.add(key(entry));
+    }
+
+    private boolean isSkipped(QueueEntry entry) {
+        return !skipped.isEmpty() && (skipped.size() >= MAX_SKIPPED || skipped.contains(key(entry)));
+    }
+
+    /** Identifies a message across paging and compaction. */
+    private long key(QueueEntry entry) {
+        return PagedIndex.pinnedKey(links.queue.ready.level(entry), entry.sequence);
+    }
+}

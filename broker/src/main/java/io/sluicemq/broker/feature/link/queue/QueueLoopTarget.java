@@ -1,0 +1,44 @@
+package io.sluicemq.broker.feature.link.queue;
+
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Receives entries on the queue's own loop, so that they can be settled without the link's connection. */
+record QueueLoopTarget(Consumer<QueueEntry> entries, Consumer<String> cancelled) implements ConsumerTarget {
+
+    QueueConsumer newConsumer(QueueState queue, String tag, @Nullable MessageFilter filter,
+            ConnectionIdentity connection) {
+        ConsumerSpec spec = new ConsumerSpec(
+                queue.name(), tag, false, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, filter, Map.of());
+        return new QueueConsumer(spec, this, queue.loop(), connection);
+    }
+
+    @Override
+    public void deliver(Delivery delivery) {
+        entries.accept((QueueEntry) delivery);
+    }
+
+    @Override
+    public void onCancelled(String reason) {
+        cancelled.accept(reason);
+    }
+
+    @Override
+    public void disconnectSlowConsumer(DisconnectScope scope) {
+        throw new IllegalStateException("a link cannot be a slow consumer");
+    }
+
+    @Override
+    public long sentBytes() {
+        return 0;
+    }
+}

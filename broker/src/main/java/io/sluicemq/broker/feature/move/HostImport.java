@@ -1,0 +1,308 @@
+package io.sluicemq.broker.feature.move;
+
+import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.base.BackgroundWorker;
+import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.broker.checkpoint.CheckpointChunks;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.store.ChunkIndex;
+import io.sluicemq.store.ChunkSequence;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalState;
+import io.sluicemq.store.SegmentPin;
+import io.sluicemq.store.disk.RecordVersion;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.zip.CRC32C;
+import org.agrona.collections.Long2ObjectHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends the records of an export in a form that recovery ignores, and replays its checkpoint chunks in memory. A
+ * crash before {@link #finish} therefore leaves nothing to undo. Owned by one loop, but callable from any thread.
+ */
+public final class HostImport implements VirtualHostStore.Import {
+    /** The heap of a queue's index entry. */
+    private static final int ENTRY_BYTES = 16;
+
+    /** Creates the virtual host from state whose records are retained. It runs on the worker. */
+    public interface Installer {
+        CompletableFuture<Void> install(UUID secret, JournalReplayer state);
+    }
+
+    private final LoopContext context;
+    private final Journal journal;
+    private final ConcurrentCounter queueIds;
+    private final JournalReplayer state;
+    private final BackgroundWorker worker;
+    private final Installer installer;
+    /** Protects the message records until the state tells how often to retain each. */
+    private final SegmentPin pin;
+    private final long start;
+    private final Runnable capacityListener = this::onCapacity;
+    private final CRC32C checksum = new CRC32C();
+    private final ByteBuffer prefix = CheckpointChunks.chunk(ExportFrame.PREFIX_BYTES);
+    /** By their exported ID. The import holds one reference to each. */
+    private final Long2ObjectHashMap<ChunkSequence> bodies = new Long2ObjectHashMap<>();
+    private final Long2ObjectHashMap<ChunkSequence> bodiesByPosition = new Long2ObjectHashMap<>();
+
+    private CompletableFuture<Void> request = completedFuture(null);
+    private ByteBuffer input = ByteBuffer.allocate(0);
+    private @Nullable ExportFrame incomplete;
+    /** A frame that waits for journal capacity. */
+    private @Nullable ExportFrame blocked;
+    private @Nullable UUID secret;
+    private @Nullable Renumbering renumbering;
+    private @Nullable ImportedPositions positions;
+    /** The translated contents of the latest index block. */
+    private BlockContents block = new BlockContents(List.of(), List.of());
+    private long uses;
+    private long entryBytes;
+    private long chargedBytes;
+    private boolean ended;
+    private boolean closed;
+
+    /** @param worker runs the steps whose duration grows with the size of the virtual host */
+    public HostImport(LoopContext context, Journal journal, ConcurrentCounter queueIds, AddressSettings settings,
+            BackgroundWorker worker, Installer installer) {
+        this.context = context;
+        this.journal = journal;
+        this.queueIds = queueIds;
+        this.state = new JournalReplayer(settings);
+        state.begin(journal.records());
+        this.worker = worker;
+        this.installer = installer;
+        this.start = journal.end();
+        this.pin = journal.pin((_, end) -> end > start);
+        context.loop.execute(() -> context.journalBackpressure.addCapacityListener(capacityListener));
+    }
+
+    @Override
+    public CompletableFuture<Void> write(byte[] piece) {
+        CompletableFuture<Void> result = new CompletableFuture<>();
+        context.loop.execute(() -> {
+            request = result;
+            input = ByteBuffer.wrap(piece);
+            process();
+        });
+        return result;
+    }
+
+    private void onCapacity() {
+        if (blocked != null && !request.isDone()) {
+            process();
+        }
+    }
+
+    private void process() {
+        try {
+            if (closed || journal.state().kind() != JournalState.Kind.OPEN) {
+                throw new IllegalStateException(closed ? "the import has ended" : journal.state().reason());
+            }
+            for (ExportFrame frame = blocked != null ? blocked : read(); frame != null; frame = read()) {
+                blocked = apply(frame) ? null : frame;
+                if (blocked != null) {
+                    return;
+                }
+            }
+            if (positions != null) {
+                charge(positions.heapBytes());
+            }
+            // One piece per sync keeps the import from delaying the confirms of other virtual hosts.
+            CompletableFuture<Void> written = request;
+            context.whenDurable(() -> written.complete(null));
+        } catch (MalformedRecordException | RuntimeException e) {
+            request.completeExceptionally(new IllegalStateException(e.getMessage(), e));
+        }
+    }
+
+    /** Returns the next frame with renumbered IDs, or null if it needs more input. */
+    private @Nullable ExportFrame read() throws MalformedRecordException {
+        if (incomplete == null) {
+            ExportFrame.transfer(input, prefix);
+            if (prefix.hasRemaining()) {
+                return null;
+            }
+            int length = prefix.getInt(1 + Long.BYTES);
+            int max = journal.options().maxRecordBytes();
+            if (length < 0 || length > Math.max(max, VirtualHostStore.MAX_PIECE_BYTES)) {
+                throw new MalformedRecordException("a record of " + length + " bytes exceeds the limit of " + max);
+            }
+            incomplete = new ExportFrame(prefix.get(0), prefix.getLong(1), CheckpointChunks.chunk(length));
+            prefix.clear();
+        }
+        ExportFrame frame = incomplete;
+        ExportFrame.transfer(input, frame.payload());
+        if (frame.payload().hasRemaining()) {
+            return null;
+        }
+        incomplete = null;
+        frame.payload().flip();
+        ended = frame.kind() == ExportFrame.END && frame.key() == checksum.getValue();
+        frame.addTo(checksum);
+        if (frame.kind() == ExportFrame.MESSAGE) {
+            MessageRecord.check(frame.payload());
+            MessageRecord.renumber(frame.payload(), requireNonNull(renumbering)::id, id -> bodies.get(id).id());
+        } else if (frame.kind() == ExportFrame.BLOCK) {
+            long queueId = requireNonNull(renumbering).id(frame.payload().getLong());
+            block = BlockContents.decode(frame.payload(), 0).relocate(positions()::copyOf, positions()::take);
+            return new ExportFrame(frame.kind(), frame.key(), block.toRecord(queueId, 0));
+        }
+        return frame;
+    }
+
+    /** Returns false if the journal has no capacity. */
+    private boolean apply(ExportFrame frame) throws MalformedRecordException {
+        switch (frame.kind()) {
+            case ExportFrame.HEADER -> begin(frame.key(), frame.payload());
+            case ExportFrame.LISTED -> positions().addListed(frame.payload());
+            case ExportFrame.USES -> uses = frame.key();
+            case ExportFrame.BLOCK -> {
+                return appendBlock(frame.key(), frame.payload());
+            }
+            case ExportFrame.BODY -> {
+                return appendBody(frame.key(), frame.payload());
+            }
+            case ExportFrame.MESSAGE -> {
+                return appendMessage(frame.key(), frame.payload());
+            }
+            // No record is replayed after these chunks, so they count as a checkpoint at the highest position.
+            case ExportFrame.STATE ->
+                requireNonNull(renumbering).translate(frame.payload(),
+                        chunk -> state.checkpoint(Long.MAX_VALUE, chunk));
+            default -> {
+                if (!ended) {
+                    throw new MalformedRecordException("the export is corrupt");
+                }
+            }
+        }
+        return true;
+    }
+
+    private void begin(long version, ByteBuffer header) {
+        if (version > RecordVersion.CURRENT.number()) {
+            throw new IllegalStateException("the export has record version " + version + "; upgrade the target first");
+        }
+        secret = new UUID(header.getLong(), header.getLong());
+        // A queue that is declared again must not get an earlier queue's ID, and with it its duplicate IDs.
+        queueIds.add(Math.max(0, header.getLong() + 1 - queueIds.sum()));
+        entryBytes = header.getLong() * ENTRY_BYTES;
+        int listed = header.getInt();
+        charge(ImportedPositions.initialHeapBytes(listed));
+        positions = new ImportedPositions(start, listed);
+        renumbering = new Renumbering(positions, queueIds::getAndIncrement);
+    }
+
+    private ImportedPositions positions() {
+        return requireNonNull(positions);
+    }
+
+    private void charge(long positionBytes) {
+        long bytes = entryBytes + positionBytes;
+        if (bytes > context.memory.budget().budgetBytes() / 2) {
+            throw new IllegalStateException(
+                    "the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
+        }
+        context.memory.adjustLater(bytes - chargedBytes);
+        chargedBytes = bytes;
+    }
+
+    private boolean appendBlock(long exported, ByteBuffer record) {
+        long position = context.journal().appendImported(JournalRecordType.INDEX_BLOCK, record);
+        if (position == BrokerJournal.NONE) {
+            return false;
+        }
+        positions().onBlockCopied(exported, block.summarize(position, record.remaining(), 0, 0));
+        return true;
+    }
+
+    private boolean appendBody(long id, ByteBuffer bytes) {
+        BrokerJournal writer = context.journal();
+        while (bytes.hasRemaining()) {
+            int length = Math.min(bytes.remaining(), writer.maxChunkBytes());
+            ChunkSequence body =
+                    writer.appendChunk(bodies.get(id), bytes.slice(bytes.position(), length), bytes.slice(0, 0));
+            if (body == null) {
+                return false;
+            }
+            int added = bodies.put(id, body) == null ? 1 : 0;
+            context.bodies.onIndexChanged(added, length, ChunkIndex.heapBytes(added, 1));
+            bytes.position(bytes.position() + length);
+        }
+        return true;
+    }
+
+    private boolean appendMessage(long exported, ByteBuffer record) {
+        long position = context.journal().appendImported(JournalRecordType.BODY, record);
+        if (position == BrokerJournal.NONE) {
+            return false;
+        }
+        positions().onCopied(exported, position, uses);
+        if (MessageRecord.isChunked(record)) {
+            bodiesByPosition.put(position, journal.chunks().find(MessageRecord.sequenceId(record)));
+        }
+        return true;
+    }
+
+    @Override
+    public CompletableFuture<Void> finish() {
+        return BatchedLoopQuery.query(context.loop, () -> {
+            if (closed || !ended) {
+                throw new IllegalStateException("the export is incomplete");
+            }
+            closed = true;
+            return requireNonNull(secret);
+        }).thenCompose(hostSecret -> worker.submit(() -> install(hostSecret))).thenCompose(installed -> installed);
+    }
+
+    private CompletableFuture<Void> install(UUID hostSecret) {
+        try {
+            state.retainLive((position, share) -> {
+                journal.retain(position, share, 1);
+                if (bodiesByPosition.get(position) instanceof ChunkSequence body) {
+                    journal.chunks().link(position, body, 1);
+                }
+            });
+            // Compaction may have scanned the segments before any queue knew their records.
+            return installer.install(hostSecret, state).thenRun(() -> journal.segmentUsage().stream()
+                    .filter(segment -> segment.end() > start)
+                    .forEach(segment -> journal.onMovable(segment.start())));
+        } finally {
+            context.loop.execute(this::release);
+        }
+    }
+
+    @Override
+    public void close() {
+        context.loop.execute(() -> {
+            if (!closed) {
+                closed = true;
+                request.completeExceptionally(new IllegalStateException("the import has ended"));
+                release();
+            }
+        });
+    }
+
+    private void release() {
+        context.journalBackpressure.removeCapacityListener(capacityListener);
+        bodies.values().forEach(ChunkSequence::release);
+        pin.close();
+        renumbering = null;
+        positions = null;
+        context.memory.adjustLater(-chargedBytes);
+        context.journal().onUnpinned();
+    }
+}

@@ -1,0 +1,5 @@
+/** The features that depend on the core. Only the engine imports them. */
+@NullMarked
+package io.sluicemq.broker.feature;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,260 @@
+package io.sluicemq.broker.feature.stream;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
+import io.sluicemq.broker.queue.index.IndexSeeker;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.StoredIndex;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The messages of a stream. All of them are in the queue's paged index, where the sequence number of an entry is its
+ * offset and its time is that of the append.
+ *
+ * <p>Producers write the journal on their own loops, so its order is not that of the stream. The stream therefore
+ * records the offsets itself, and a message is readable once that record is durable. An offset that a consumer has seen
+ * thus survives any crash, whether or not the producer has received a confirm.
+ */
+@LoopOwned
+public final class StreamMessages {
+    /** Makes a {@link #read} start at its offset. */
+    public static final long ANY_TIME = 0;
+
+    /** Keeps the records small enough for the space that a full journal has in reserve. */
+    private static final int OFFSETS_PER_RECORD = 128;
+
+    private final QueueState queue;
+    private final QueuePager pager;
+    private final IndexSeeker seeker = new IndexSeeker();
+    private List<IndexEntry> unrecorded = new ArrayList<>(0);
+    private boolean syncScheduled;
+    private long readableEnd;
+    private long syncedEnd;
+    private long latestMillis;
+    private long cacheBytes;
+
+    public StreamMessages(QueueState queue, QueuePager pager) {
+        this.queue = queue;
+        this.pager = pager;
+    }
+
+    /** Call after the index has been restored. */
+    public void restore(RecoveredMessages recovered) {
+        readableEnd = recovered.recordedOffsetsEnd();
+        latestMillis = index().latestMillis(recovered.blocks(0));
+        index().forEachNumbered((offset, position, share, headerBytes, bodyBytes, millis, _) -> {
+            if (offset >= readableEnd) {
+                unrecorded.add(new IndexEntry(offset, position, share, headerBytes, bodyBytes, millis));
+            }
+        });
+    }
+
+    /** Records the offsets that recovery has assigned. */
+    public void start() {
+        if (!unrecorded.isEmpty()) {
+            scheduleSync();
+        }
+    }
+
+    private PagedIndex index() {
+        return queue.ready.openPaged(0);
+    }
+
+    /** Returns the offset of the oldest message, or the {@link #nextOffset} if there is none. */
+    public long firstOffset() {
+        return queue.ready.hasPaged(0) ? index().firstSequence() : nextOffset();
+    }
+
+    public long nextOffset() {
+        return queue.ready.nextSequence(0);
+    }
+
+    /** Returns the offset below which all offsets are durable. */
+    public long readableEnd() {
+        return readableEnd;
+    }
+
+    /** Returns whether the newest message was appended before this time, in epoch milliseconds. */
+    public boolean endsBefore(long epochMillis) {
+        return latestMillis < queue.clock().fromWall(epochMillis);
+    }
+
+    /** Appends a message that has a durable record and is counted in the queue's account. */
+    public void append(long position, int share, int headerBytes, int bodyBytes) {
+        assert position >= 0 && !PagedIndex.isTransient(position) : "a stream message needs a durable record";
+        long offset = queue.ready.takeSequence(0);
+        latestMillis = Math.max(latestMillis, queue.clock().millis());
+        index().append(offset, position, share, headerBytes, bodyBytes, latestMillis, null);
+        queue.ready.addPagedCount(1);
+        unrecorded.add(new IndexEntry(offset, position, share, headerBytes, bodyBytes, latestMillis));
+        if (unrecorded.size() >= OFFSETS_PER_RECORD) {
+            recordOffsets();
+        }
+        scheduleSync();
+        queue.pending.onAdded(bodyBytes, latestMillis);
+        pager.updateMemoryUsage();
+    }
+
+    private void recordOffsets() {
+        List<IndexEntry> all = unrecorded;
+        unrecorded = new ArrayList<>();
+        for (int from = 0; from < all.size() && !queue.isRemoved(); from += OFFSETS_PER_RECORD) {
+            queue.journal.recordOffsets(all.subList(from, Math.min(all.size(), from + OFFSETS_PER_RECORD)));
+        }
+    }
+
+    private void scheduleSync() {
+        if (!syncScheduled) {
+            syncScheduled = true;
+            queue.loop().atIterationEnd(() -> {
+                syncScheduled = false;
+                long end = nextOffset();
+                recordOffsets();
+                queue.journal.whenDurable(() -> onDurable(end));
+            });
+        }
+    }
+
+    private void onDurable(long end) {
+        readableEnd = Math.max(readableEnd, end);
+        queue.onReadCompleted();
+    }
+
+    /**
+     * Reads consecutive readable messages. The limits allow at least one. The listener runs in a later task.
+     *
+     * @param fromMillis skips the messages that were appended earlier; epoch milliseconds or {@link #ANY_TIME}
+     * @param maxBytes limits the sum of {@link Message#sizeBytes}
+     */
+    public void read(long fromOffset, long fromMillis, int maxMessages, long maxBytes, Consumer<StreamBatch> listener) {
+        long millis = fromMillis == ANY_TIME ? Long.MIN_VALUE : queue.clock().fromWall(fromMillis);
+        long from = Math.max(fromOffset, firstOffset());
+        int count = Math.clamp(readableEnd - from, 1, maxMessages);
+        seeker.seek(index(), new IndexSeeker.Request(from, millis, count, maxBytes), found -> {
+            if (found.unreadable() instanceof IndexBlock block) {
+                checkFailure(Math.max(from, block.firstSequence()), () -> {},
+                        () -> listener.accept(new StreamBatch(from, List.of(), new long[0], from, false)));
+            } else {
+                long first = found.sequences().length == 0 ? Math.max(from, nextOffset()) : found.sequences()[0];
+                new BatchRead(fromMillis == ANY_TIME ? from : first, first, found, listener).start();
+            }
+            trimCache();
+        });
+    }
+
+    /**
+     * Compaction or retention may have released a record after the seek. Only the current index entry can tell that
+     * from corruption, so this loads it.
+     */
+    private void checkFailure(long offset, Runnable onLoaded, Runnable onDone) {
+        StoredIndex.ResultListener listener = loaded -> {
+            if (loaded) {
+                onLoaded.run();
+            } else {
+                pager.backOff();
+            }
+            onDone.run();
+        };
+        if (queue.ready.isStored(0, offset)) {
+            index().load(offset, listener);
+        } else {
+            listener.onResult(true);
+        }
+    }
+
+    /** A relaxed sync mode may lose confirmed messages, but must not reuse an offset that a consumer has seen. */
+    private void syncOffsets(Runnable onSynced) {
+        long end = readableEnd;
+        queue.journal.whenSynced(() -> {
+            syncedEnd = Math.max(syncedEnd, end);
+            onSynced.run();
+        });
+    }
+
+    private final class BatchRead implements QueueJournal.MessageReadCallback {
+        private final long start;
+        private final long first;
+        private final IndexSeeker.Result found;
+        private final Consumer<StreamBatch> listener;
+        private final List<Message> messages = new ArrayList<>();
+
+        BatchRead(long start, long first, IndexSeeker.Result found, Consumer<StreamBatch> listener) {
+            this.start = start;
+            this.first = first;
+            this.found = found;
+            this.listener = listener;
+        }
+
+        void start() {
+            int end = Arrays.binarySearch(found.sequences(), readableEnd);
+            int count = end < 0 ? -end - 1 : end;
+            if (count == 0) {
+                queue.loop().execute(this::complete);
+            } else if (found.sequences()[count - 1] >= syncedEnd) {
+                syncOffsets(() -> queue.journal.read(found.positions(), count, found.sizeBytes(), this));
+            } else {
+                queue.journal.read(found.positions(), count, found.sizeBytes(), this);
+            }
+        }
+
+        @Override
+        public void onMessage(Message message) {
+            messages.add(message);
+        }
+
+        @Override
+        public void onComplete(int read, @Nullable IOException failure) {
+            if (failure == null || read > 0) {
+                complete(); // the next read begins with the failed record
+                return;
+            }
+            checkFailure(first, () -> {
+                if (queue.ready.isPagedAt(0, first, found.positions()[0])) {
+                    pager.onReadFailed(0, first, failure);
+                }
+            }, this::complete);
+        }
+
+        private void complete() {
+            long next = messages.isEmpty() ? first : found.sequences()[messages.size() - 1] + 1;
+            listener.accept(new StreamBatch(start, messages, found.sequences(), next, true));
+        }
+    }
+
+    /** Returns the heap size of the index blocks that are cached for the consumers. */
+    public long cacheBytes() {
+        return cacheBytes;
+    }
+
+    /** The cache may use the memory that another queue would use for its resident messages. */
+    private long maxCacheBytes() {
+        if (queue.consumers.isEmpty()) {
+            return 0;
+        }
+        return queue.memory.isLow() ? queue.memory.maxResidentBytesWhenLow() : queue.memory.maxResidentBytes();
+    }
+
+    public boolean exceedsCacheLimit() {
+        return cacheBytes > maxCacheBytes();
+    }
+
+    /** Applies the limit of the cache. The freed memory may resume producers. */
+    public void trimCache() {
+        long before = cacheBytes;
+        cacheBytes = seeker.trimCache(maxCacheBytes());
+        if (cacheBytes != before) {
+            queue.memory.adjust(cacheBytes - before);
+        }
+    }
+}

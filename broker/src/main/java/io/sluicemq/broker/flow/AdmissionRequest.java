@@ -1,0 +1,361 @@
+package io.sluicemq.broker.flow;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a
+ * request for credit. Owned by the submitting loop. {@code target} parameters index {@link #targets()}.
+ */
+public abstract class AdmissionRequest {
+
+    private static final CapacityAccount[] NO_ACCOUNTS = {};
+
+    private QueueProxy[] targets;
+    /** Exchange accounts, which are charged once per message in addition to the queues. */
+    final CapacityAccount[] exchanges;
+    boolean[] reserved = {};
+    /** Gates that already served this request. Without this it could move between several gates forever. */
+    Set<CapacityAccount> servedGates = Set.of();
+    /** Null until the request has no predecessor and a rate limit may apply. */
+    @Nullable
+    RatePermit permit;
+
+    private long seq;
+    private long sinceNanos;
+
+    protected AdmissionRequest(QueueProxy[] targets, CapacityAccount... exchanges) {
+        this.targets = targets;
+        this.exchanges = exchanges;
+    }
+
+    public final QueueProxy[] targets() {
+        return targets;
+    }
+
+    /** Requests of one producer that share one of these keys are admitted in order. */
+    protected Object[] orderKeys() {
+        return targets;
+    }
+
+    protected abstract long bytes(int target);
+
+    protected abstract long messages(int target);
+
+    protected abstract long exchangeBytes(CapacityAccount exchange);
+
+    public abstract long exchangeMessages(CapacityAccount exchange);
+
+    /** Bytes of message memory to charge while blocked; 0 if they are charged elsewhere. */
+    public abstract long memoryBytes();
+
+    /** The producer to notify when the request blocks, or null. */
+    protected abstract @Nullable Producer producer();
+
+    /** Some of the request's messages, or probes with their addresses, from which {@code why} finds the route. */
+    protected abstract List<Message> routedMessages();
+
+    /** Called once when the request blocks, because it or a predecessor waits for this account, or an alarm if null. */
+    protected void onBlocked(@Nullable CapacityAccount full) {}
+
+    /** Called when the request blocks, and when it moves between an alarm and an account. */
+    protected void onBlockedReasonChanged(BlockedReason reason) {
+        if (producer() instanceof Producer producer) {
+            producer.onBlockedReasonChanged(reason);
+        }
+    }
+
+    /**
+     * Returns the resource alarm for which the request must wait, or null. It is asked before every attempt to reserve
+     * capacity, so no full policy acts on a request that an alarm blocks.
+     */
+    protected @Nullable BlockedReason blockingAlarm() {
+        return null;
+    }
+
+    /** Adds the messages that count against rate limits. */
+    protected void addMessagesTo(RatePermit rates) {}
+
+    final void cancelRateWait() {
+        if (permit != null) {
+            permit.cancel();
+        }
+    }
+
+    /** Called once capacity is reserved in each target for which {@link #isReserved} is true. */
+    protected abstract void onAdmitted();
+
+    /** Called on rejection; nothing is reserved. */
+    protected abstract void onRejected(BrokerError error);
+
+    /** Called when the account's block timeout rejects the request; nothing is reserved. */
+    protected abstract void onBlockTimeout(CapacityAccount account);
+
+    /** Called when the submitter closes or cancels the request; nothing is reserved. */
+    protected abstract void onCancelled();
+
+    /** Called when the drop policy of {@code full}, the target's account or its parent, removes a target. */
+    protected abstract void onDropped(int target, CapacityAccount full);
+
+    /** Drops the messages charged to a full exchange account and returns the remaining targets. */
+    protected abstract QueueProxy[] onDropped(CapacityAccount exchange);
+
+    /** Called before blocking; returns true if the request freed capacity itself and should be retried. */
+    protected boolean tryFreeCapacity(CapacityAccount full) {
+        return false;
+    }
+
+    /** See {@link BlockedRequest#deferredIn}. */
+    protected @Nullable CapacityAccount deferredIn() {
+        return null;
+    }
+
+    /** Whether the request fails instead of having this policy applied. That does not count as a refusal. */
+    protected boolean declines(AddressFullPolicy policy) {
+        return false;
+    }
+
+    /** Whether the request blocks under the fail and drop policies too. Only for the broker's own requests. */
+    protected boolean alwaysBlocks() {
+        return false;
+    }
+
+    public final boolean isReserved(int target) {
+        return reserved[target];
+    }
+
+    final void markSubmitted(long sequence, long nowNanos) {
+        seq = sequence;
+        sinceNanos = nowNanos;
+    }
+
+    final void markServed(CapacityAccount account) {
+        if (servedGates.isEmpty()) {
+            servedGates = Collections.newSetFromMap(new IdentityHashMap<>(2));
+        }
+        servedGates.add(account);
+    }
+
+    final long sequence() {
+        return seq;
+    }
+
+    protected final long sinceNanos() {
+        return sinceNanos;
+    }
+
+    long bytesFor(QueueProxy target) {
+        return bytesIn(target.queue().account());
+    }
+
+    long messagesFor(QueueProxy target) {
+        return messagesIn(target.queue().account());
+    }
+
+    /** The bytes that must be free in the account for the request to be admitted. */
+    long neededBytes(CapacityAccount account) {
+        return bytesIn(account);
+    }
+
+    long neededMessages(CapacityAccount account) {
+        return messagesIn(account);
+    }
+
+    /** The most bytes that the request could use if the gate granted them. */
+    protected long wantedBytes(CapacityAccount account) {
+        return neededBytes(account);
+    }
+
+    protected long wantedMessages(CapacityAccount account) {
+        return neededMessages(account);
+    }
+
+    /** The number of parked messages that this request counts as. */
+    public int publishes() {
+        return 1;
+    }
+
+    /** The number of messages that {@code why} shows for this request. */
+    protected int reportedMessages() {
+        return publishes();
+    }
+
+    protected long reportedBytes() {
+        return sizeBytes();
+    }
+
+    /** The size that counts as parked, including a body that is in the journal. */
+    public long sizeBytes() {
+        return memoryBytes();
+    }
+
+    final long bytesIn(CapacityAccount account) {
+        if (account.kind().isMulticast()) {
+            return exchangeBytes(account);
+        }
+        long bytes = 0;
+        for (int i = 0; i < targets.length; i++) {
+            if (counts(i, account)) {
+                bytes += bytes(i);
+            }
+        }
+        return bytes;
+    }
+
+    final long messagesIn(CapacityAccount account) {
+        if (account.kind().isMulticast()) {
+            return exchangeMessages(account);
+        }
+        long messages = 0;
+        for (int i = 0; i < targets.length; i++) {
+            if (counts(i, account)) {
+                messages += messages(i);
+            }
+        }
+        return messages;
+    }
+
+    private boolean counts(int target, CapacityAccount account) {
+        CapacityAccount own = targets[target].queue().account();
+        return own == account || own.parent() == account;
+    }
+
+    /**
+     * Reserves capacity in all accounts or in none.
+     *
+     * @param pool capacity already granted by a gate, or null
+     * @return null on success, otherwise an account that lacks capacity
+     */
+    protected @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
+        for (int i = 0; i < exchanges.length; i++) {
+            if (isChargedTo(exchanges[i])) {
+                CapacityAccount full = exchanges[i].reserve(
+                        here, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]), pool, servedGates);
+                if (full != null
+                        && !overdraw(exchanges[i], full, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]))) {
+                    releaseExchanges(here, i, pool);
+                    return full;
+                }
+            }
+        }
+        reserved = new boolean[targets.length];
+        for (int i = 0; i < targets.length; i++) {
+            CapacityAccount account = targets[i].queue().account();
+            if (account.isLimited()) {
+                CapacityAccount full = account.reserve(here, bytes(i), messages(i), pool, servedGates);
+                if (full != null && full == account.parent() && mayExceedVirtualHost(i)) {
+                    full = account.take(here, bytes(i), messages(i), pool, servedGates) ? null : account;
+                    if (full == null) {
+                        requireNonNull(account.parent()).overdraw(bytes(i), messages(i));
+                    }
+                }
+                if (full != null && !overdraw(account, full, bytes(i), messages(i))) {
+                    release(here, pool);
+                    return full;
+                }
+                reserved[i] = true;
+            }
+        }
+        return null;
+    }
+
+    boolean mayExceedVirtualHost(int target) {
+        return false;
+    }
+
+    /** Called before a request that has waited is tried. */
+    public void refreshTargets(RoutingView host) {}
+
+    final void addTargets(List<QueueProxy> added) {
+        targets = Stream.concat(Stream.of(targets), added.stream()).toArray(QueueProxy[]::new);
+    }
+
+    /** Returns null unless the request may exceed limits. */
+    protected @Nullable CapacityOverdraft overdraft() {
+        return null;
+    }
+
+    private boolean overdraw(CapacityAccount account, CapacityAccount full, long bytes, long messages) {
+        if (!(overdraft() instanceof CapacityOverdraft overdraft)
+                || policy(full) == AddressFullPolicy.DROP && !alwaysBlocks()
+                || !overdraft.mayOverdraw(full)) {
+            return false;
+        }
+        account.addUnreserved(bytes, messages);
+        overdraft.onOverdrawn(full);
+        return true;
+    }
+
+    /** False if all messages through the exchange were dropped or reach no queue. */
+    protected boolean isChargedTo(CapacityAccount exchange) {
+        return exchangeMessages(exchange) > 0;
+    }
+
+    /** Undoes {@link #reserve}. */
+    public void release(Loop here, CapacityAccount.@Nullable Grant pool) {
+        for (int i = 0; i < targets.length; i++) {
+            if (reserved[i]) {
+                targets[i].queue().account().unreserve(here, bytes(i), messages(i), pool);
+                reserved[i] = false;
+            }
+        }
+        releaseExchanges(here, exchanges.length, pool);
+    }
+
+    private void releaseExchanges(Loop here, int count, CapacityAccount.@Nullable Grant pool) {
+        for (int i = 0; i < count; i++) {
+            if (isChargedTo(exchanges[i])) {
+                exchanges[i].unreserve(here, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]), pool);
+            }
+        }
+    }
+
+    protected static CapacityAccount[] exchanges(@Nullable CapacityAccount exchange) {
+        return exchange == null ? NO_ACCOUNTS : new CapacityAccount[] {exchange};
+    }
+
+    /** Applies the drop policy: removes the targets charged to {@code full}. */
+    final void dropFor(CapacityAccount full) {
+        if (full.kind().isMulticast()) {
+            targets = onDropped(full);
+            return;
+        }
+        int kept = 0;
+        QueueProxy[] rest = new QueueProxy[targets.length];
+        for (int i = 0; i < targets.length; i++) {
+            if (counts(i, full)) {
+                onDropped(i, full);
+            } else {
+                rest[kept++] = targets[i];
+            }
+        }
+        targets = Arrays.copyOf(rest, kept);
+    }
+
+    /** Whether the request would fit if the account were empty. */
+    final boolean canEverFit(CapacityAccount account) {
+        return account.canEverFit(bytesIn(account), messagesIn(account));
+    }
+
+    /** The policy that applies when a reservation fails. A paging address blocks at its page limit. */
+    public static AddressFullPolicy policy(CapacityAccount account) {
+        return account.limits().policy() == AddressFullPolicy.PAGE
+                ? AddressFullPolicy.BLOCK
+                : account.limits().policy();
+    }
+}

@@ -1,0 +1,118 @@
+package io.sluicemq.broker.flow;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.settings.DeferralQueue;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves a session's long-blocked publishes and commits to {@link DeferralQueue}s, so that they can be confirmed before
+ * the client times out. While such a queue has messages, the session's later ones follow them to keep their order.
+ */
+@LoopOwned
+public final class PublishDeferrer {
+    /** A request whose messages can be deferred. */
+    public interface Deferrable {
+        /** Returns the messages that need capacity in the account; null if some of them cannot be moved. */
+        @Nullable
+        List<Message> messagesBlockedBy(CapacityAccount full);
+
+        /** Submits the withdrawn request again, passing its messages through {@link PublishDeferrer#divert}. */
+        void resubmit();
+    }
+
+    final long delayNanos;
+
+    private final AdmissionController admission;
+    private final Function<String, @Nullable QueueProxy> queues;
+    private final BiConsumer<QueueSpec, Runnable> declare;
+
+    /** The queues that accept messages although they are empty. Their declaration has just postponed their expiry. */
+    private Set<String> declared = Set.of();
+
+    private boolean used;
+
+    /** @param declare runs its second argument on this loop when the declaration has succeeded or failed */
+    public PublishDeferrer(
+            AdmissionController admission, long delayNanos, Function<String, @Nullable QueueProxy> queues,
+            BiConsumer<QueueSpec, Runnable> declare) {
+        this.admission = admission;
+        this.delayNanos = delayNanos;
+        this.queues = queues;
+        this.declare = declare;
+    }
+
+    /** Returns the route that replaces a message's route, or null. */
+    public @Nullable RoutingResult divert(
+            Message message, int sizeBytes, RoutingResult route, @Nullable MulticastAccounts exchange) {
+        QueueProxy target = used ? queues.apply(DeferralQueue.nameFor(message)) : null;
+        if (target == null || route.size() == 0 || target.queue().isRemoved()) {
+            return null;
+        }
+        // Admission control must still reject a message that its address can never hold.
+        boolean follows = target.queue().account().usedMessages() > 0
+                && accounts(route, exchange).allMatch(account -> account.canEverFit(sizeBytes, 1));
+        return follows || declared.contains(target.queue().name()) ? RoutingResult.of(target) : null;
+    }
+
+    /** Returns the accounts in which a message with this route needs capacity. */
+    public static Stream<CapacityAccount> accounts(RoutingResult route, @Nullable MulticastAccounts exchange) {
+        Stream<CapacityAccount> targets = Arrays.stream(route.targets())
+                .map(target -> target.queue().account())
+                .flatMap(account -> Stream.of(account, account.parent()));
+        return Stream.concat(targets, exchange == null ? Stream.empty() : exchange.all().stream())
+                .filter(Objects::nonNull);
+    }
+
+    void onBlockedTooLong(BlockedRequest blocked) {
+        List<Message> messages = ((Deferrable) blocked.request()).messagesBlockedBy(blocked.account());
+        if (messages == null) {
+            admission.reject(blocked, delayNanos);
+        } else {
+            defer(blocked, messages);
+        }
+    }
+
+    void defer(BlockedRequest blocked, List<Message> messages) {
+        Set<String> names = messages.stream().map(DeferralQueue::nameFor).collect(Collectors.toSet());
+        Completion ready = new Completion(admission.loop) {
+            @Override
+            protected void complete(@Nullable BrokerError error) {
+                resubmit(blocked, names);
+            }
+        };
+        for (String name : names) {
+            ready.addPending();
+            declare.accept(DeferralQueue.spec(name), () -> admission.loop.execute(ready));
+        }
+        ready.seal();
+    }
+
+    private void resubmit(BlockedRequest blocked, Set<String> names) {
+        if (!admission.blockedRequests(blocked.key()).contains(blocked)) {
+            return;
+        }
+        if (names.stream().map(queues).anyMatch(Objects::isNull)) {
+            admission.reject(blocked, delayNanos); // a limit on queues is reached
+            return;
+        }
+        used = true;
+        declared = names;
+        admission.withdraw(blocked.key()).forEach(request -> ((Deferrable) request).resubmit());
+        declared = Set.of();
+    }
+}

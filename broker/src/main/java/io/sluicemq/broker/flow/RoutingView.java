@@ -1,0 +1,50 @@
+package io.sluicemq.broker.flow;
+
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.feature.history.HistoryRecorder;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.routing.MessageRouter;
+import io.sluicemq.broker.routing.RoutingRules;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The read-only view of a virtual host needed to route and admit messages. May be used on any loop. */
+public interface RoutingView {
+
+    String name();
+
+    RoutingTable<QueueProxy> table();
+
+    RoutingRules rules();
+
+    /** Returns the recorder of a loop, which only that loop may use. */
+    HistoryRecorder history(LoopContext here);
+
+    /** Returns false if {@link #multicastAccount} is null for every address. */
+    boolean mayLimitMulticastAddresses();
+
+    /** Returns the account of the topic or exchange that a message is sent to, or null if it is unlimited. */
+    @Nullable
+    CapacityAccount multicastAccount(String exchange, String routingKey);
+
+    /**
+     * Returns the queues of the sessions that have subscribed to the topic of a retained message since it was routed.
+     * They have the previous value, and need this one.
+     */
+    default List<QueueProxy> lateSubscribers(Message message, QueueProxy[] routed) {
+        if (message.scope() != AddressScope.RETAINED || routed.length == 0 || routed[0].queue().retained() == null) {
+            return List.of();
+        }
+        Set<QueueProxy> known = Set.of(routed);
+        return MessageRouter.trace(table(), rules(), message, false).stream()
+                .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
+                .filter(each -> each.queue().role() == QueueRole.SESSION && !known.contains(each))
+                .toList();
+    }
+}

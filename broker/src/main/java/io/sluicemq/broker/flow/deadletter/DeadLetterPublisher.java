@@ -1,0 +1,450 @@
+package io.sluicemq.broker.flow.deadletter;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RejectionDetails;
+import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.feature.history.RecordReference;
+import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.BlockedRequest;
+import io.sluicemq.broker.flow.MessageAdmissionRequest;
+import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import java.util.ArrayDeque;
+import java.util.Arrays;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.BiPredicate;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Republishes messages, with their death history, through their queue's dead-letter exchange, in the order in which
+ * they left the queue.
+ *
+ * <p>A full target blocks only later dead-lettered messages of the same source queue. A blocked message stays charged
+ * to its source; where that would deadlock, some are {@linkplain #uncharge uncharged}.
+ */
+@LoopOwned
+public final class DeadLetterPublisher {
+
+    /** Per source queue, the most blocked messages that may be uncharged to admit others. */
+    private static final int MAX_UNCHARGED = 64;
+
+    private static final boolean[] NOT_ADMITTED = {};
+
+    /** An admitted message waiting for journal capacity. */
+    private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route) {}
+
+    private final RoutingView host;
+    private final LoopContext context;
+    private final ArrayDeque<SourceMessage> pending = new ArrayDeque<>();
+    private final DeadLetterRouter router;
+    private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
+    private final AdmissionController admission;
+    /** Has an entry while a queue has blocked or uncharged messages. */
+    private final Map<Queue, SourceQueueState> byQueue = new IdentityHashMap<>(0);
+    private final Map<Queue, Long> blockedBytes = new IdentityHashMap<>(0);
+    private boolean sending;
+
+    private static final class SourceQueueState {
+        private int blockedCount;
+        /** Messages uncharged to admit others. */
+        private int replaced;
+        /** The exchange or virtual host account that last blocked one of them, or null. */
+        private @Nullable CapacityAccount shared;
+    }
+
+    /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
+    public DeadLetterPublisher(
+            RoutingView host, LoopContext context, IntConsumer routeWatchers,
+            BiPredicate<QueueSpec, String> createOnDemand) {
+        this.router = new DeadLetterRouter(host, context, routeWatchers, createOnDemand, this);
+        this.host = host;
+        this.context = context;
+        this.admission = new AdmissionController(
+                host, context.loop, context.counters, context.memory, context.metrics.blockedNanos,
+                ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
+    }
+
+    public DeadLetterSink sinkFor(Queue queue) {
+        return new DeadLetterSink() {
+            @Override
+            public void deadLetter(
+                    Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
+                    int share,
+                    @Nullable Completion completion) {
+                message.retainBody(); // the source may be uncharged before the target has the message
+                send(new SourceMessage(queue, message, reason, rejection, position, share, completion, true));
+            }
+
+            @Override
+            public boolean hasBlockedDeadLetters() {
+                return !pendingWrites.isEmpty() || !admission.blockedRequests(queue).isEmpty();
+            }
+
+            @Override
+            public int blockedDeadLetters() {
+                return router.heldCount(queue) + (admission.isIdle() ? 0 : admission.blockedRequests(queue).size());
+            }
+
+            @Override
+            public List<Message> blockedMessages() {
+                return admission.blockedRequests(queue).stream()
+                        .map(each -> ((DeadLetterRequest) each.request()).source.message()).toList();
+            }
+
+            @Override
+            public long blockedDeadLetterBytes() {
+                return router.heldBytes(queue) + blockedBytes.getOrDefault(queue, 0L);
+            }
+
+            @Override
+            public boolean releaseDeadLetterCapacity(long bytes) {
+                return uncharge(queue, queue.account(), bytes) > 0;
+            }
+        };
+    }
+
+    private void send(SourceMessage message) {
+        pending.addLast(message);
+        if (sending) {
+            // Re-entrant call: the outer call publishes this message, which avoids recursion.
+            return;
+        }
+        sending = true;
+        try {
+            for (SourceMessage source = pending.pollFirst(); source != null; source = pending.pollFirst()) {
+                router.add(source);
+            }
+        } finally {
+            sending = false;
+        }
+    }
+
+    /** Retries the held dead letters after a change of routes or address settings. */
+    public void retryHeld() {
+        router.retryAll();
+    }
+
+    public AdmissionController admission() {
+        return admission;
+    }
+
+    /**
+     * Stops charging blocked messages to their source queue and returns the bytes freed. At most {@link #MAX_UNCHARGED}
+     * are uncharged to admit others; the excess over a lowered limit is always uncharged, as nothing replaces it.
+     *
+     * @param full the account that needs capacity: the queue's, or another that its messages are charged to
+     */
+    private long uncharge(Queue queue, CapacityAccount full, long bytes) {
+        long freed = 0;
+        for (BlockedRequest each : admission.blockedRequests(queue)) {
+            boolean exceeds = full.isExceeded();
+            if (!exceeds && (freed >= bytes || isUnchargeLimitReached(queue))) {
+                break;
+            }
+            freed += ((DeadLetterRequest) each.request()).uncharge(!exceeds);
+        }
+        return freed;
+    }
+
+    private boolean isUnchargeLimitReached(Queue queue) {
+        SourceQueueState state = byQueue.get(queue);
+        return state != null && state.replaced >= MAX_UNCHARGED;
+    }
+
+    private SourceQueueState state(Queue queue) {
+        return byQueue.computeIfAbsent(queue, q -> new SourceQueueState());
+    }
+
+    public boolean awaitsJournal() {
+        return !pendingWrites.isEmpty();
+    }
+
+    public void onJournalCapacity() {
+        if (pendingWrites.isEmpty()) {
+            return;
+        }
+        while (!pendingWrites.isEmpty()) {
+            PendingJournalWrite next = pendingWrites.peek();
+            if (!next.request().enqueue(next.route())) {
+                return;
+            }
+            pendingWrites.poll();
+            context.memory.release(next.request().message().memoryBytes());
+        }
+        for (Queue queue : context.queues.toArray(Queue[]::new)) {
+            queue.onDeadLettersUnblocked();
+        }
+    }
+
+    /** @param promised the targets that have promised capacity under their length limit; null for at most once */
+    void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
+            @Nullable List<QueueProxy> promised) {
+        for (QueueProxy target : targets) {
+            context.disk.onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
+            context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
+        }
+        recordDeadLetter(source, deadLetter, targets);
+        admission.submit(
+                new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised),
+                source.queue());
+    }
+
+    void recordDeadLetter(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
+        host.history(context).onDeadLettered(
+                source.queue(), source.message().historyId(), deadLetter, targets.toArray(QueueProxy[]::new));
+    }
+
+    void drop(SourceMessage source) {
+        context.counters.addDropped(RemovalReason.of(source.reason()));
+        removeSource(source, source.charged());
+    }
+
+    private final class DeadLetterRequest extends MessageAdmissionRequest {
+
+        private final SourceMessage source;
+        private final @Nullable List<QueueProxy> promised;
+        private boolean[] reserved = NOT_ADMITTED;
+        private boolean uncharged;
+        private boolean replaced;
+        private boolean wasBlocked;
+        /** Its part of the source queue's blocked bytes. */
+        private long countedBytes;
+
+        DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
+                @Nullable List<QueueProxy> promised) {
+            super(context.counters, message, targets, MulticastAccounts.of(host, message));
+            this.source = source;
+            this.promised = promised;
+            this.uncharged = !source.charged();
+        }
+
+        @Override
+        protected boolean alwaysBlocks() {
+            return promised != null;
+        }
+
+        @Override
+        protected @Nullable CapacityAccount deferredIn() {
+            return source.queue().role() == QueueRole.DEFERRAL ? source.queue().account() : null;
+        }
+
+        /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
+        long uncharge(boolean forAnother) {
+            if (uncharged || source.queue().role() == QueueRole.DEFERRAL) {
+                return 0;
+            }
+            uncharged = true;
+            replaced = forAnother;
+            if (countedBytes > 0) {
+                resumeSource(); // breaking the deadlock may require uncharging the messages behind this one too
+            }
+            state(source.queue()).replaced += forAnother ? 1 : 0;
+            source.queue().onDeadLettered(source.message());
+            return source.message().sizeBytes();
+        }
+
+        @Override
+        protected @Nullable Producer producer() {
+            return null;
+        }
+
+        @Override
+        protected void onBlocked(@Nullable CapacityAccount account) {
+            wasBlocked = true;
+            if (!uncharged) {
+                countBlockedBytes();
+            }
+            state(source.queue()).blockedCount++;
+            recheckSourceGate();
+            tryFreeCapacity(Objects.requireNonNull(account)); // no alarm blocks a dead letter
+        }
+
+        /** A shared account may be full of the very messages being dead-lettered, so uncharge them. */
+        @Override
+        protected boolean tryFreeCapacity(CapacityAccount full) {
+            if (full.kind() == CapacityAccount.Kind.QUEUE) {
+                return false;
+            }
+            state(source.queue()).shared = full;
+            long freed = DeadLetterPublisher.this.uncharge(source.queue(), full, Long.MAX_VALUE);
+            boolean exceeds = full.isExceeded();
+            if (exceeds || !isUnchargeLimitReached(source.queue())) {
+                freed += uncharge(!exceeds); // this request may not be in the wait queue yet
+            }
+            return freed > 0;
+        }
+
+        /** Finishing this request may allow the next blocked one to be uncharged. */
+        private void unchargeNext() {
+            SourceQueueState others = byQueue.get(source.queue());
+            if (others == null) {
+                return;
+            }
+            others.blockedCount -= wasBlocked ? 1 : 0;
+            others.replaced -= replaced ? 1 : 0;
+            if (others.blockedCount == 0) {
+                byQueue.remove(source.queue());
+            } else if (others.shared != null) {
+                DeadLetterPublisher.this.uncharge(source.queue(), others.shared, Long.MAX_VALUE);
+            }
+        }
+
+        /** Other messages can now be uncharged, which may unblock dead-lettering into the source queue. */
+        private void recheckSourceGate() {
+            source.queue().account().gate().scheduleGrants();
+        }
+
+        @Override
+        protected void onAdmitted() {
+            QueueProxy[] targets = targets();
+            host.history(context).onDropped(message().historyId(), routed(), targets);
+            if (targets.length == 0) {
+                finish();
+                return;
+            }
+            // A deletion that unblocked this request is visible here, although the target may be on another loop.
+            if (alwaysBlocks() && Arrays.stream(targets).anyMatch(target -> target.queue().isRemoved())) {
+                release(context.loop, null);
+                router.reroute(abandon());
+                return;
+            }
+            context.counters.add(Counter.DEAD_LETTERED, source.queue().role() == QueueRole.DEFERRAL ? 0 : 1);
+            reserved = takeReserved();
+            RoutingResult route = RoutingResult.of(targets);
+            route.share(message(), 0, context.memory);
+            if (route.persistsAll()) {
+                message().makeDurable();
+            }
+            boolean follows = !pendingWrites.isEmpty()
+                    && (route.isJournaled(message().durable()) || blockedBytes.containsKey(source.queue()));
+            if (follows || !enqueue(route)) {
+                pendingWrites.add(new PendingJournalWrite(this, route));
+                countBlockedBytes();
+                context.memory.charge(message().memoryBytes());
+            }
+        }
+
+        /** Enqueues the message and removes its source; returns false if the journal has no capacity. */
+        boolean enqueue(RoutingResult admitted) {
+            Message message = message();
+            RoutingResult route = admitted.plus(host.lateSubscribers(message, routed()));
+            long position = BrokerJournal.NONE;
+            int share = 0;
+            QueueProxy stream = host.history(context).streamFor(message, route.size());
+            if (route.isJournaled(message.durable())) {
+                position = context.journal().append(message,
+                        RecordReference.queueIds(route.journaledIds(message.durable()), stream), source.removal());
+                if (position == BrokerJournal.NONE) {
+                    return false;
+                }
+                share = context.journal().lastShare();
+            } else {
+                message.published(context.loop.currentTimeMillis());
+            }
+            host.history(context).store(stream, message, position, share);
+            route.share(message, admitted.size(), context.memory);
+            for (int i = 0; i < route.size(); i++) {
+                QueueProxy target = route.targets()[i];
+                if (promised != null && i < reserved.length) {
+                    target.enqueuePromised(context, message, position, share, reserved[i]);
+                } else {
+                    target.enqueue(context, message, position, share, i < reserved.length && reserved[i], null, null);
+                }
+            }
+            finish();
+            return true;
+        }
+
+        private void countBlockedBytes() {
+            if (countedBytes == 0) {
+                countedBytes = message().memoryBytes();
+                blockedBytes.merge(source.queue(), countedBytes, Long::sum);
+            }
+        }
+
+        private void finish() {
+            removeSource(source, !uncharged);
+            end();
+        }
+
+        /** Ends the request and returns its source for another attempt. */
+        private SourceMessage abandon() {
+            HeldDeadLetters.withdraw(context.loop, message(), requireNonNull(promised));
+            SourceMessage kept = uncharged ? source.uncharged() : source;
+            end();
+            return kept;
+        }
+
+        private void end() {
+            uncharged = true; // the request briefly remains in the wait queue
+            unchargeNext();
+            if (wasBlocked) {
+                recheckSourceGate();
+            }
+            if (wasBlocked || countedBytes > 0) {
+                resumeSource();
+            }
+        }
+
+        private void resumeSource() {
+            if (countedBytes > 0 && blockedBytes.merge(source.queue(), -countedBytes, Long::sum) == 0) {
+                blockedBytes.remove(source.queue());
+            }
+            countedBytes = 0;
+            context.loop.atIterationEnd(source.queue()::onDeadLettersUnblocked);
+        }
+
+        @Override
+        protected void onRejected(BrokerError error) {
+            if (alwaysBlocks()) {
+                router.hold(abandon(), host.table(), "a message exceeds the size limit of its target address");
+                return;
+            }
+            context.counters.addDropped(RemovalReason.of(source.reason()));
+            host.history(context).onRefused(message().historyId(), error);
+            finish();
+        }
+
+        @Override
+        protected void onCancelled() {
+            throw new IllegalStateException("a dead-letter admission request must not be cancelled");
+        }
+    }
+
+    private void removeSource(SourceMessage source, boolean counted) {
+        source.message().releaseBody();
+        if (counted) {
+            source.queue().onDeadLettered(source.message());
+        }
+        if (source.position() != BrokerJournal.NONE) {
+            long position = source.queue().persistence().completeDeadLetter(source.position());
+            source.queue().journal().recordRemoval(position, source.share(), source.completion());
+            return;
+        }
+        if (source.completion() != null) {
+            source.completion().succeed(context.loop);
+        }
+    }
+}

@@ -1,0 +1,300 @@
+package io.sluicemq.broker.flow.deadletter;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MatchingLimitException;
+import io.sluicemq.broker.routing.MessageRouter;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.routing.matching.SlicedEvaluation;
+import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
+import java.util.function.IntConsumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the targets of dead letters, and holds those that must not be dropped while they have none.
+ *
+ * <p>A message does not re-enter a queue that dead-lettered it, unless a consumer rejected it or exhausted its delivery
+ * limit in between. A history supplied by the producer is continued, as republishing applications expect, but is
+ * not evidence of a cycle.
+ */
+@LoopOwned
+final class DeadLetterRouter {
+
+    /** A message that circulates through a retry queue could otherwise grow without bound. */
+    private static final int MAX_ANNOTATED_HEADER_BYTES = 64 << 10;
+
+    private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
+
+    private final RoutingView host;
+    private final LoopContext context;
+    private final IntConsumer routeWatchers;
+    /** Creates a missing target of a queue, or returns false if the broker does not create that one on demand. */
+    private final BiPredicate<QueueSpec, String> createOnDemand;
+    private final DeadLetterPublisher publisher;
+    private final MessageRouter<QueueProxy> router = new MessageRouter<>();
+    private final TargetQueueSet<QueueProxy> routes = router.targets();
+    /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
+    private final Set<Queue> yielding = new HashSet<>(0);
+
+    private final Map<Queue, HeldDeadLetters> held = new LinkedHashMap<>(0);
+    private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+
+    DeadLetterRouter(
+            RoutingView host, LoopContext context, IntConsumer routeWatchers,
+            BiPredicate<QueueSpec, String> createOnDemand, DeadLetterPublisher publisher) {
+        this.createOnDemand = createOnDemand;
+        this.host = host;
+        this.context = context;
+        this.routeWatchers = routeWatchers;
+        this.publisher = publisher;
+    }
+
+    void add(SourceMessage source) {
+        HeldDeadLetters earlier = held.get(source.queue());
+        if (earlier == null) {
+            publish(source);
+        } else {
+            earlier.add(source);
+        }
+    }
+
+    int heldCount(Queue queue) {
+        HeldDeadLetters found = held.isEmpty() ? null : held.get(queue);
+        return found == null ? 0 : found.size();
+    }
+
+    /** A yielding queue counts as full, so that its backlog keeps further dead letters. */
+    long heldBytes(Queue queue) {
+        HeldDeadLetters found = held.get(queue);
+        return isYielding(queue) ? Integer.MAX_VALUE : found == null ? 0 : found.blockedBytes();
+    }
+
+    void retryAll() {
+        held.values().forEach(HeldDeadLetters::scheduleRetry);
+    }
+
+    /** Routes a dead letter, and then submits, drops or holds it. */
+    void publish(SourceMessage source) {
+        Queue queue = source.queue();
+        Message message = source.message();
+        DeadLetterEvent.Reason reason = source.reason();
+        QueueOptions options = queue.options();
+        RoutingTable<QueueProxy> table = host.table();
+        // No user chose to discard a message that this or a linked broker refuses.
+        boolean refused = source.rejection().description() != null;
+        if (!options.deadLetters(reason)) {
+            // A reload removed the address, or recovery completes a committed rejection.
+            if (refused) {
+                hold(source, table, "the queue no longer has a dead-letter address for a refused message");
+            } else {
+                publisher.drop(source);
+            }
+            return;
+        }
+        String routingKey = options.deadLetterRoutingKey(reason);
+        if (routingKey != null && "".equals(options.deadLetterExchange(reason)) && !table.hasDefaultRoute(routingKey)
+                && options.deadLettersAtLeastOnce(reason) && createOnDemand.test(queue.spec(), routingKey)) {
+            keep(source, table);
+            return;
+        }
+        boolean deferred = queue.role() == QueueRole.DEFERRAL;
+        Message deadLetter = deferred
+                ? message.forwarded(message.path(), message.deaths()).publisherId(message.publisherId())
+                        .scope(DeferralQueue.scopeOf(queue.name()))
+                : annotated(source).deadLettered(
+                        requireNonNull(options.deadLetterExchange(reason)),
+                        routingKey == null ? message.routingKey() : routingKey,
+                        routingKey == null ? message.extraKeys() : List.of(),
+                        DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
+        MessageProperties properties = new MessageProperties(deadLetter);
+        if (!route(queue, table, properties)) {
+            hold(source, table, "routing exceeds the matching work limit");
+            return;
+        }
+        if (table.exchange(deadLetter.exchange()) != null && router.missingTarget() instanceof String target) {
+            routes.clear();
+            hold(source, table, "the divert target '" + target + "' does not exist");
+            return;
+        }
+        boolean atLeastOnce = options.deadLettersAtLeastOnce(reason) || refused;
+        RoutingResult route = RoutingResult.of(routes);
+        routes.clear();
+        Runnable submit = () -> submit(source, table, deadLetter, route.forMessage(properties, null), atLeastOnce);
+        long cost = route.filterCost(properties);
+        if (cost > SlicedEvaluation.MAX_IMMEDIATE_COST) {
+            heldOf(queue, table).evaluate(source, new SlicedEvaluation(properties, route.selectors()), submit);
+        } else {
+            chargeWork(queue, cost);
+            submit.run();
+        }
+    }
+
+    private Message annotated(SourceMessage source) {
+        Message message = source.message();
+        if (source.rejection().annotationBytes() == 0) {
+            return message;
+        }
+        byte[] header = message.headerBytes() > MAX_ANNOTATED_HEADER_BYTES
+                ? null
+                : message.format().annotate(message.header(), source.rejection().annotations().get());
+        if (header == null || !message.format().isValidHeader(header)) {
+            context.counters.add(Counter.ANNOTATIONS_DROPPED, 1);
+            return message;
+        }
+        return message.withHeader(header);
+    }
+
+    private void submit(SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, RoutingResult route,
+            boolean atLeastOnce) {
+        List<QueueProxy> targets = usableTargets(route, deadLetter, source.reason(), atLeastOnce);
+        if (targets.isEmpty() && atLeastOnce && source.queue().role() != QueueRole.DEFERRAL) {
+            hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
+                    + deadLetter.routingKey() + "'");
+        } else if (targets.isEmpty()) {
+            publisher.recordDeadLetter(source, deadLetter, targets);
+            publisher.drop(source);
+        } else if (atLeastOnce) {
+            submitWithinLengthLimits(source, table, deadLetter, targets);
+        } else {
+            publisher.submit(source, deadLetter, targets, null);
+        }
+    }
+
+    private void submitWithinLengthLimits(
+            SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, List<QueueProxy> targets) {
+        List<QueueProxy> limited = targets.stream().filter(each -> each.queue().options().rejectsOverflow()).toList();
+        for (QueueProxy target : limited) {
+            long maxBytes = target.queue().options().maxBodyBytes();
+            if (maxBytes != QueueOptions.NONE && deadLetter.bodyBytes() > maxBytes) {
+                hold(source, table, "a message exceeds the length limit of queue '" + target.queue().name() + "'");
+                return;
+            }
+        }
+        Runnable submit = () -> publisher.submit(source, deadLetter, targets, limited);
+        if (limited.isEmpty()) {
+            submit.run();
+        } else {
+            heldOf(source.queue(), table).promise(source, deadLetter, limited, submit);
+        }
+    }
+
+    /** Fills {@link #routes}; returns false if the message exceeds the matching work limit. */
+    private boolean route(Queue source, RoutingTable<QueueProxy> table, MessageProperties properties) {
+        Exchange<QueueProxy> exchange = table.exchange(properties.message().exchange());
+        routes.clear();
+        try {
+            if (exchange != null) {
+                router.route(table, host.rules(), exchange, properties, true);
+                chargeWork(source, routes.work() + routes.size() * WorkScheduler.ENQUEUE_COST);
+            }
+            return true;
+        } catch (MatchingLimitException e) {
+            routes.clear();
+            context.metrics.limitExceeded("dead letter from " + source + " over the matching work limit");
+            chargeWork(source, MessageFilter.MAX_COST);
+            return false;
+        }
+    }
+
+    private void chargeWork(Queue source, long work) {
+        if (work > MessageFilter.INLINE_COST && !context.matching.tryCharge(work) && yielding.add(source)) {
+            context.matching.defer(work, () -> {
+                yielding.remove(source);
+                if (held.containsKey(source)) {
+                    held.get(source).drain();
+                }
+                source.onDeadLettersUnblocked();
+            });
+        }
+    }
+
+    private List<QueueProxy> usableTargets(
+            RoutingResult route, Message deadLetter, DeadLetterEvent.Reason reason, boolean atLeastOnce) {
+        List<QueueProxy> targets = new ArrayList<>();
+        for (QueueProxy each : route.targets()) {
+            Queue target = each.queue();
+            if (target.role() == QueueRole.DEFERRAL || atLeastOnce && target.isRemoved()) {
+                continue;
+            }
+            if (reason == DeadLetterEvent.Reason.REJECTED
+                    || !DeadLetterHistory.isCycle(target.name(), deadLetter.deaths())) {
+                targets.add(each);
+            } else if (!atLeastOnce) {
+                context.counters.increment(Counter.DROPPED_IN_CYCLES);
+            }
+        }
+        return targets;
+    }
+
+    /** Keeps a dead letter that is undeliverable with this table, unless its queue was deleted. */
+    void hold(SourceMessage source, RoutingTable<QueueProxy> table, String cause) {
+        if (source.queue().isRemoved()) {
+            publisher.drop(source);
+            return;
+        }
+        onHeld(source.queue(), cause);
+        keep(source, table);
+    }
+
+    private void keep(SourceMessage source, RoutingTable<QueueProxy> table) {
+        heldOf(source.queue(), table).addUndeliverable(source.withoutCompletion());
+        source.queue().persistence().recordDeadLetter(source.position(), source.completion());
+    }
+
+    /** Routes a dead letter again, ahead of those that have not been submitted. */
+    void reroute(SourceMessage source) {
+        HeldDeadLetters others = heldOf(source.queue(), host.table());
+        others.addUndeliverable(source);
+        others.scheduleRetry();
+    }
+
+    private HeldDeadLetters heldOf(Queue queue, RoutingTable<QueueProxy> table) {
+        return held.computeIfAbsent(queue, key -> {
+            routeWatchers.accept(1);
+            return new HeldDeadLetters(queue, host, table, context, this);
+        });
+    }
+
+    /** Whether the queue has used up its turn for routing. */
+    boolean isYielding(Queue queue) {
+        return yielding.contains(queue);
+    }
+
+    void onHeld(Queue queue, String cause) {
+        LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, context.loop.nanoTime(), "Holding dead letters of {}: {}",
+                queue, cause);
+    }
+
+    void onDrained(Queue queue) {
+        held.remove(queue);
+        routeWatchers.accept(-1);
+    }
+}

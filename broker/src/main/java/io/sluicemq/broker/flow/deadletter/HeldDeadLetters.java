@@ -1,0 +1,188 @@
+package io.sluicemq.broker.flow.deadletter;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.matching.SlicedEvaluation;
+import java.util.ArrayDeque;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One queue's dead letters that cannot be submitted for admission yet. An undeliverable one is retried when the routes
+ * or address settings change. One whose target is at its length limit delays those behind it until the target reports
+ * capacity.
+ */
+@LoopOwned
+final class HeldDeadLetters {
+
+    /** Bounds the work after each topology change. Further dead letters stay in the queue's backlog. */
+    private static final int MAX_MESSAGES = 256;
+
+    private final Queue queue;
+    private final RoutingView host;
+    private final LoopContext context;
+    private final DeadLetterRouter router;
+    private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
+    private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
+    /** The table with which the undeliverable messages were routed; null to force a retry. */
+    private @Nullable RoutingTable<QueueProxy> table;
+
+    private long bytes;
+    private boolean promising;
+    private boolean evaluating;
+    private boolean targetFull;
+    private boolean draining;
+    private boolean closed;
+
+    /** Equal for one source and target, so that the target keeps one waiter however often the source retries. */
+    private record CapacityWaiter(HeldDeadLetters source, Loop targetLoop) implements Runnable {
+        @Override
+        public void run() {
+            targetLoop.send(source.context.loop, () -> {
+                source.targetFull = false;
+                source.drain();
+            });
+        }
+    }
+
+    HeldDeadLetters(
+            Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopContext context,
+            DeadLetterRouter router) {
+        this.queue = queue;
+        this.host = host;
+        this.table = table;
+        this.context = context;
+        this.router = router;
+    }
+
+    int size() {
+        return undeliverable.size() + waiting.size();
+    }
+
+    /** Returns the size of the messages, or a value above any queue's share once there are too many. */
+    long blockedBytes() {
+        return size() >= MAX_MESSAGES ? Integer.MAX_VALUE : bytes;
+    }
+
+    void add(SourceMessage source) {
+        waiting.addLast(charge(source, 1));
+        drain();
+    }
+
+    void addUndeliverable(SourceMessage source) {
+        undeliverable.addLast(charge(source, 1));
+        if (table != host.table()) {
+            scheduleRetry(); // the change may precede this queue's registration for notifications
+        }
+    }
+
+    private SourceMessage charge(SourceMessage source, long sign) {
+        long delta = sign * (source.message().memoryBytes() + source.rejection().annotationBytes());
+        bytes += delta;
+        context.memory.adjust(delta);
+        return source;
+    }
+
+    void scheduleRetry() {
+        table = null;
+        context.loop.execute(this::drain);
+    }
+
+    /** Publishes as many messages as possible. */
+    void drain() {
+        if (draining || closed) {
+            return;
+        }
+        draining = true;
+        int before = size();
+        try {
+            while (!promising && !evaluating && !router.isYielding(queue) && hasNext()) {
+                router.publish(charge(waiting.removeFirst(), -1));
+            }
+        } finally {
+            draining = false;
+        }
+        if (size() < before) {
+            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+        }
+        if (size() == 0) {
+            closed = true;
+            router.onDrained(queue);
+        }
+    }
+
+    private boolean hasNext() {
+        if (table != host.table()) {
+            table = host.table();
+            targetFull = false;
+            undeliverable.reversed().forEach(waiting::addFirst);
+            undeliverable.clear();
+        }
+        return !targetFull && !waiting.isEmpty();
+    }
+
+    /** Runs {@code submit} after the selectors of the targets have been evaluated. Later dead letters wait. */
+    void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
+        waiting.addFirst(charge(source, 1));
+        evaluating = true;
+        evaluation.start(context.matching, () -> {
+            charge(waiting.removeFirst(), -1);
+            submit.run();
+            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+            evaluating = false;
+            drain();
+        });
+    }
+
+    /** Runs {@code submit} if all targets promise capacity; otherwise publishes the source again when they may. */
+    void promise(SourceMessage source, Message message, List<QueueProxy> targets, Runnable submit) {
+        waiting.addFirst(charge(source, 1));
+        promising = true;
+        promiseNext(message, targets, 0, submit);
+    }
+
+    private void promiseNext(Message message, List<QueueProxy> targets, int index, Runnable submit) {
+        if (index == targets.size()) {
+            charge(waiting.removeFirst(), -1);
+            submit.run();
+            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+            promising = false;
+            drain();
+            return;
+        }
+        QueueProxy target = targets.get(index);
+        Loop targetLoop = target.home().loop;
+        Runnable request = () -> {
+            if (target.queue().promise(List.of(new PromisedMessage(message))) == null) {
+                targetLoop.send(context.loop, () -> promiseNext(message, targets, index + 1, submit));
+                return;
+            }
+            target.queue().awaitCapacity(message.bodyBytes(), new CapacityWaiter(this, targetLoop));
+            targetLoop.send(context.loop, () -> {
+                withdraw(context.loop, message, targets.subList(0, index));
+                router.onHeld(queue, "queue '" + target.queue().name() + "' is at its length limit");
+                targetFull = true;
+                promising = false;
+                drain();
+            });
+        };
+        if (index > 0 && targetLoop == context.loop) {
+            targetLoop.execute(request); // a direct call would recurse once per target
+        } else {
+            target.run(context.loop, request);
+        }
+    }
+
+    static void withdraw(Loop here, Message message, List<QueueProxy> targets) {
+        for (QueueProxy target : targets) {
+            target.run(here, () -> target.queue().withdraw(List.of(new PromisedMessage(message))));
+        }
+    }
+}

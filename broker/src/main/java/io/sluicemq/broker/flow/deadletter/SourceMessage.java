@@ -1,0 +1,39 @@
+package io.sluicemq.broker.flow.deadletter;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RejectionDetails;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.queue.Queue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message that has left its queue and has not reached its dead-letter target.
+ *
+ * @param position the journal position, or negative; the record is removed after the copy is appended
+ * @param completion has one obligation met when the move is durable; may be null
+ * @param charged whether the message still counts in its queue's accounts
+ */
+record SourceMessage(
+        Queue queue, Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
+        int share,
+        @Nullable Completion completion, boolean charged) {
+
+    /** Returns what makes the record of its copy remove it from its queue atomically; null if it has no record. */
+    @Nullable
+    StreamSequence removal() {
+        return position == BrokerJournal.NONE
+                ? null
+                : new StreamSequence(queue.id(), queue.persistence().deadLetterPosition(position));
+    }
+
+    SourceMessage uncharged() {
+        return new SourceMessage(queue, message, reason, rejection, position, share, completion, false);
+    }
+
+    SourceMessage withoutCompletion() {
+        return new SourceMessage(queue, message, reason, rejection, position, share, null, charged);
+    }
+}

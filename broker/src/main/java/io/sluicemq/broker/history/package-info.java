@@ -1,5 +1,0 @@
-/** The last hour of message rates and queue depths, which each loop keeps within a memory limit. */
-@NullMarked
-package io.sluicemq.broker.history;
-
-import org.jspecify.annotations.NullMarked;

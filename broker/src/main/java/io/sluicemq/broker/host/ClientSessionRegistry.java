@@ -1,0 +1,464 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.auth.ExternalLogin;
+import io.sluicemq.api.auth.ExternalLogin.Claims;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.ResumableSession.Will;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.SessionRecord;
+import io.sluicemq.broker.journal.SessionRecord.State;
+import io.sluicemq.broker.recovery.RecoveredSession;
+import io.vavr.collection.TreeMap;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Opens, hands over and expires the resumable sessions of a virtual host, and deletes their queues. Owned by the host's
+ * home loop.
+ */
+@LoopOwned
+public final class ClientSessionRegistry {
+    /**
+     * @param takeOver asks the requester to release the session again; it runs on the home loop
+     * @param onWillEnded receives the remaining {@link Opened#pendingWills} on the home loop
+     */
+    public record Request(
+            QueueOwner owner, String clientId, boolean discard, long expiryMillis, Runnable takeOver,
+            Consumer<TreeMap<String, Integer>> onWillEnded, CrossLoopCallback<Opened> response) {}
+
+    /** @param pendingWills the number of the client ID's wills that are published but in no queue yet, by topic */
+    public record Opened(ClientSession session, boolean resumed, TreeMap<String, Integer> pendingWills) {}
+
+    /** Publishes a will with the permissions of its user and client ID. */
+    public interface WillSink {
+        /** @param done runs once on the home loop, when the will is enqueued, deferred or dropped */
+        void publish(UserPrincipal user, String clientId, Message will, Runnable done);
+    }
+
+    private static final int MAX_EVICTIONS = 256;
+    private static final long EVICTION_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final VirtualHost host;
+    private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
+    /** The number of sessions that subscribe to each shared queue. */
+    private final Map<String, Integer> members = new HashMap<>();
+    /** Those of the members that have QoS 0 and no connection. */
+    private final Map<String, Set<ClientSession>> absentMembers = new HashMap<>();
+
+    /** By client ID, because a will can outlive its session. */
+    private final Map<String, TreeMap<String, Integer>> pendingWills = new HashMap<>();
+    private @Nullable WillSink wills;
+    private long nextEvictionNanos = Long.MIN_VALUE;
+
+    ClientSessionRegistry(VirtualHost host) {
+        this.host = host;
+    }
+
+    /** Sets the publisher of wills. Call before the host is used. */
+    public void publishWillsWith(WillSink publisher) {
+        wills = publisher;
+    }
+
+    private Loop loop() {
+        return host.home().loop;
+    }
+
+    private Share memoryOf(String user) {
+        return host.share(Resource.TOPOLOGY_MEMORY).user(user);
+    }
+
+    public void open(Request request) {
+        ClientSession found = sessions.get(request.clientId());
+        String user = request.owner().principal().id();
+        boolean own = found != null && found.state.user().equals(user);
+        if (found != null && !own && isInUse(found)) {
+            String reason = "client ID '" + request.clientId() + "' belongs to another user";
+            host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
+            request.response().failed(loop(), new BrokerError.AccessRefused(
+                    user, BrokerError.Kind.QUEUE, found.queue, host.name(), reason));
+        } else if (found != null && found.holder != null) {
+            if (found.successor != null) {
+                found.successor.response().failed(
+                        loop(), new BrokerError.IdentityInUse(request.clientId(), host.name()));
+            }
+            found.successor = request;
+            found.holder.takeOver().run();
+        } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
+            found.holder = request;
+            setAbsent(found, false);
+            update(found, found.state.with(request.expiryMillis(), 0));
+            host.home().whenDurable(() -> request.response().done(loop(), opened(found, true)));
+        } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
+                new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
+                request.response())) {
+            if (found != null) {
+                end(found);
+            }
+            create(request, user, found != null);
+        }
+    }
+
+    private Opened opened(ClientSession session, boolean resumed) {
+        return new Opened(session, resumed, pendingWills.getOrDefault(session.state.clientId(), TreeMap.empty()));
+    }
+
+    private boolean isInUse(ClientSession session) {
+        return session.holder != null || hasQueues(session)
+                || (session.hasWillOrReceivedIds() && !hasLostItsQueue(session));
+    }
+
+    private boolean hasQueues(ClientSession session) {
+        return host.table().queue(session.queue) != null
+                || sharedQueuesOf(session).stream().anyMatch(name -> host.table().queue(name) != null);
+    }
+
+    /** An operator or a slow-consumer policy ends a session by deleting its queue. */
+    private boolean hasLostItsQueue(ClientSession session) {
+        return host.table().queue(session.queue) == null
+                && session.subscriptions().stream().anyMatch(each -> each.group().isEmpty());
+    }
+
+    /**
+     * Ends a user's oldest sessions that hold no message, message ID or will, if its topology memory is short.
+     */
+    private void evictEmptySessions(String user) {
+        Share memory = memoryOf(user);
+        if (memory.headroom() > memory.limit() / 4
+                || loop().nanoTime() < nextEvictionNanos) {
+            return;
+        }
+        List<ClientSession> empty = sessions.values().stream()
+                .filter(each -> each.state.user().equals(user))
+                .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
+                .limit(MAX_EVICTIONS)
+                .toList();
+        empty.forEach(this::end);
+        host.home().counters.add(Counter.EXPIRED_SESSIONS, empty.size());
+        nextEvictionNanos = loop().nanoTime() + (empty.isEmpty() ? EVICTION_BACKOFF_NANOS : 0);
+    }
+
+    private void create(Request request, String user, boolean replaces) {
+        evictEmptySessions(user);
+        State state = new State(host.newQueueId(), host.name(), request.clientId(), user, request.expiryMillis(), 0);
+        if (!host.topology().checkCapacity(request.owner(), bytesOf(state), request.clientId(), request.response())) {
+            return;
+        }
+        ClientSession session = add(state, request.expiryMillis() > 0);
+        session.holder = request;
+        session.append(host.home(), state);
+        host.home().counters.increment(Counter.RESUMABLE_SESSIONS);
+        Runnable respond = () -> request.response().done(loop(), opened(session, false));
+        deleteQueue(session.queue, session.durable || replaces ? () -> host.home().whenDurable(respond) : respond);
+    }
+
+    private ClientSession add(State state, boolean durable) {
+        ClientSession session = new ClientSession(state, durable, memoryOf(state.user()).connection(state.clientId()));
+        session.memory.acquire(bytesOf(state));
+        sessions.put(state.clientId(), session);
+        return session;
+    }
+
+    private static long bytesOf(State state) {
+        List<String> groups = state.claims() instanceof Claims claims ? claims.groups() : List.of();
+        return ClientSession.SESSION_BYTES + 4L * state.clientId().length() + state.will().bytes().length
+                + groups.stream().mapToLong(ClientSession::bytesOf).sum();
+    }
+
+    /** Stores a new state, and schedules what is due next if the session has no connection. */
+    private void update(ClientSession session, State state) {
+        session.memory.acquire(bytesOf(state) - bytesOf(session.state));
+        session.state = state;
+        session.storeState(host.home());
+        schedule(session);
+    }
+
+    /** Restarts the timers that a freeze has stopped. */
+    void onUnfrozen() {
+        sessions.values().forEach(this::schedule);
+    }
+
+    private void schedule(ClientSession session) {
+        State state = session.state;
+        if (session.timer != null) {
+            session.timer.cancel();
+            session.timer = null;
+        }
+        boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
+        long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
+        if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
+            if (session.closedNanos == 0) {
+                long closedFor = Math.max(0, loop().currentTimeMillis() - state.closedMillis());
+                session.closedNanos = loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor);
+            }
+            long remaining =
+                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
+            session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
+                if (host.placement().isFrozen()) {
+                    session.timer = null;
+                } else if (willFirst) {
+                    publishWill(session);
+                    update(session, state.with(state.expiryMillis(), state.closedMillis()));
+                } else {
+                    host.home().counters.increment(Counter.EXPIRED_SESSIONS);
+                    end(session);
+                }
+            });
+        }
+    }
+
+    /** Takes a session back from its connection. */
+    public void close(ClientSession session, long expiryMillis, @Nullable Will will) {
+        boolean ends = expiryMillis == 0 || !session.durable || host.isDeleted();
+        boolean delayed = will != null && will.delayMillis() > 0 && !ends;
+        UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
+        session.holder = null;
+        if (!ends) {
+            setOfflineTopics(session); // the session may subscribe to its own will
+        }
+        if (will != null && !delayed) {
+            publishWill(requireNonNull(user), session.state.clientId(), will.message());
+        }
+        if (ends) {
+            end(session);
+        } else {
+            session.closedNanos = 0;
+            State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
+            update(session, will != null && delayed
+                    ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
+                            encode(will.message()), claimsOf(requireNonNull(user), closed.clientId(), will.message()))
+                    : closed);
+        }
+        if (session.successor instanceof Request next) {
+            session.successor = null;
+            open(next);
+        }
+    }
+
+    private void setAbsent(ClientSession session, boolean absent) {
+        session.subscriptions().stream().filter(each -> !each.group().isEmpty() && !each.collectsOffline())
+                .map(session::queueOf).forEach(queue -> {
+                    Set<ClientSession> all = absentMembers.computeIfAbsent(queue, _ -> new HashSet<>());
+                    if (absent ? all.add(session) : all.remove(session)) {
+                        updateSharedQueue(queue);
+                    }
+                });
+    }
+
+    /** A shared queue collects nothing while all its members are absent. */
+    private void updateSharedQueue(String queue) {
+        if (absentMembers.get(queue) instanceof Set<ClientSession> absent
+                && host.table().queue(queue) instanceof QueueProxy proxy) {
+            boolean collects = absent.size() < members.getOrDefault(queue, 0);
+            proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(_ -> collects));
+        }
+    }
+
+    private void setOfflineTopics(ClientSession session) {
+        setAbsent(session, true);
+        if (host.table().queue(session.queue) instanceof QueueProxy proxy) {
+            proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(session.offlineTopics()));
+        }
+    }
+
+    private @Nullable Claims claimsOf(UserPrincipal user, String clientId, Message will) {
+        return user.external() instanceof ExternalLogin login
+                ? login.claims(own -> own.permissionsIn(host.name(), clientId)
+                        .allowsKey(Permission.WRITE, will.exchange(), will.routingKey()))
+                : null;
+    }
+
+    private static byte[] encode(Message message) {
+        byte[] names = MessageRecord.names(message);
+        ByteBuffer record = ByteBuffer.allocate(MessageRecord.length(message, names, 0));
+        MessageRecord.encode(record, message, names);
+        return record.array();
+    }
+
+    private TreeMap<String, Integer> addPendingWills(String clientId, String topic, int delta) {
+        TreeMap<String, Integer> before = pendingWills.getOrDefault(clientId, TreeMap.empty());
+        int count = before.getOrElse(topic, 0) + delta;
+        TreeMap<String, Integer> after = count == 0 ? before.remove(topic) : before.put(topic, count);
+        pendingWills.compute(clientId, (_, _) -> after.isEmpty() ? null : after);
+        return after;
+    }
+
+    private void publishWill(UserPrincipal user, String clientId, Message will) {
+        addPendingWills(clientId, will.routingKey(), 1);
+        requireNonNull(wills).publish(user, clientId, will, () -> {
+            TreeMap<String, Integer> remaining = addPendingWills(clientId, will.routingKey(), -1);
+            if (sessions.get(clientId) instanceof ClientSession session && session.holder != null) {
+                session.holder.onWillEnded().accept(remaining);
+            }
+        });
+    }
+
+    private void publishWill(ClientSession session) {
+        State state = session.state;
+        if (state.will().bytes().length == 0) {
+            return;
+        }
+        UserPrincipal user = host.config().users().apply(state.user(), state.claims());
+        if (user == null) {
+            host.home().metrics.accessDenied(
+                    "the will of client ID '" + state.clientId() + "', whose user '" + state.user() + "' is unknown");
+            host.home().counters.increment(Counter.DROPPED_WILLS);
+            return;
+        }
+        try {
+            Message message = MessageRecord.decode(
+                    ByteBuffer.wrap(state.will().bytes()), host.config()::format, _ -> null);
+            publishWill(user, state.clientId(),
+                    message.scope(state.willRetained() ? AddressScope.RETAINED : AddressScope.NONE));
+        } catch (MalformedRecordException e) {
+            host.home().counters.increment(Counter.DROPPED_WILLS);
+        }
+    }
+
+    /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
+    public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
+        return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
+            if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
+                return null;
+            }
+            if (!dryRun) {
+                end(session);
+            }
+            return session.id;
+        }).thenCompose(ended -> {
+            CompletableFuture<Integer> result = new CompletableFuture<>();
+            // The barrier lets the queues' loops finish their deletions.
+            loop().execute(() -> host.home().afterAllLoops(
+                    () -> host.home().whenDurable(() -> result.complete(ended.size()))));
+            return result;
+        });
+    }
+
+    private boolean isIdle(ClientSession session, Duration idle) {
+        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
+        return session.holder == null && sessions.get(session.state.clientId()) == session
+                && Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
+    }
+
+    Collection<ClientSession> all() {
+        return sessions.values();
+    }
+
+    /** Ends a session, unless it has ended or a connection still has to close it. */
+    void end(ClientSession session) {
+        if (session.holder != null || !sessions.remove(session.state.clientId(), session)) {
+            return;
+        }
+        if (session.timer != null) {
+            session.timer.cancel();
+        }
+        publishWill(session);
+        session.append(host.home(), new SessionRecord.Ended(session.id));
+        setAbsent(session, false);
+        sharedQueuesOf(session).forEach(this::leave);
+        deleteQueue(session.queue, () -> {});
+        session.memory.release(bytesOf(session.state) + session.values().keySet().toJavaStream()
+                .mapToLong(ClientSession::bytesOf).sum());
+        host.home().counters.decrement(Counter.RESUMABLE_SESSIONS);
+    }
+
+    private static List<String> sharedQueuesOf(ClientSession session) {
+        return session.subscriptions().stream().filter(each -> !each.group().isEmpty()).map(session::queueOf).toList();
+    }
+
+    /** Keeps a shared queue until the matching {@link #leave}. */
+    public void join(String queue) {
+        members.merge(queue, 1, Integer::sum);
+        updateSharedQueue(queue);
+    }
+
+    public void leave(String queue) {
+        if (members.merge(queue, -1, Integer::sum) == 0) {
+            members.remove(queue);
+            absentMembers.remove(queue);
+            deleteQueue(queue, () -> {});
+        }
+        updateSharedQueue(queue);
+    }
+
+    /** Runs {@code done} once the routing table has no such queue. */
+    private void deleteQueue(String name, Runnable done) {
+        if (host.table().queue(name) instanceof QueueProxy proxy) {
+            proxy.run(loop(), () -> {
+                proxy.queue().remove();
+                host.respondAfterRemoval(
+                        proxy.queue().loop(), new CrossLoopCallback<>(loop(), Callback.always(done)), null);
+            });
+        } else {
+            done.run();
+        }
+    }
+
+    /** Passes on the records from which a checkpoint restores the sessions. */
+    public void forEachRecord(Consumer<SessionRecord> action) {
+        for (ClientSession session : sessions.values()) {
+            if (session.durable) {
+                session.storeState(host.home());
+                action.accept(session.storedState);
+                session.values().forEach((name, value) -> action.accept(
+                        new SessionRecord.Value(session.id, name, value, 0, 0)));
+            }
+        }
+    }
+
+    /** Restores the sessions on the start-up thread, before the loops have work. */
+    public void restore(List<RecoveredSession> recovered) {
+        for (RecoveredSession each : recovered) {
+            ClientSession session = add(each.state(), true);
+            each.values().forEach(session::set);
+            sharedQueuesOf(session).forEach(this::join);
+        }
+    }
+
+    /** Starts the expiry of the restored sessions, and deletes the queues whose sessions ended just before a crash. */
+    public void start() {
+        host.home().counters.add(Counter.RESUMABLE_SESSIONS, sessions.size());
+        Set<String> used = new HashSet<>(members.keySet());
+        for (ClientSession session : new ArrayList<>(sessions.values())) {
+            used.add(session.queue);
+            if (session.holder == null && session.state.closedMillis() == 0) {
+                close(session, session.state.expiryMillis(), null);
+            } else {
+                setOfflineTopics(session);
+                schedule(session);
+            }
+        }
+        host.table().queues().stream().map(QueueProxy::spec)
+                .filter(queue -> queue.role() == QueueRole.SESSION && !used.contains(queue.name()))
+                .forEach(queue -> deleteQueue(queue.name(), () -> {}));
+    }
+}

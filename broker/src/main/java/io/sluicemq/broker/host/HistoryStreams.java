@@ -1,0 +1,150 @@
+package io.sluicemq.broker.host;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.feature.history.HistoryRecorder;
+import io.sluicemq.broker.feature.history.MessageHistory;
+import io.sluicemq.broker.queue.context.HistoryEventKind;
+import io.sluicemq.broker.settings.HistorySettings;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Creates and deletes the streams of a virtual host's histories as its settings change. Owned by the topology's loop. */
+@LoopOwned
+public final class HistoryStreams implements TopologyListener {
+    private static final Logger LOG = LoggerFactory.getLogger(HistoryStreams.class);
+
+    private final VirtualHost host;
+    private final SnapshotRef<MessageHistory.Catalog> catalog = new SnapshotRef<>(MessageHistory.Catalog.EMPTY);
+
+    /** The streams that exist and are not being deleted, by name. */
+    private final Map<String, QueueProxy> streams = new LinkedHashMap<>(0);
+
+    /** The recovered histories that have yet to record the restart. */
+    private List<MessageHistory> recovered = List.of();
+
+    private boolean stopped;
+
+    HistoryStreams(VirtualHost host) {
+        this.host = host;
+    }
+
+    /** May be called on any loop. */
+    public MessageHistory.Catalog catalog() {
+        return catalog.get();
+    }
+
+    /** Call before the recovered queues start, and before {@link #apply}. */
+    void restore(List<QueueProxy> queues) {
+        queues.stream().filter(HistoryStreams::isStream).forEach(each -> streams.put(each.queue().name(), each));
+        publish();
+        recovered = catalog().all();
+    }
+
+    private static boolean isStream(QueueProxy queue) {
+        return queue.queue().role() == QueueRole.HISTORY;
+    }
+
+    private HistoryRecorder recorder() {
+        return host.history(host.home());
+    }
+
+    /** Follows the current settings. A frozen copy must not change, so call again when it becomes active. */
+    void apply() {
+        if (host.isDeleted() || host.placement().isFrozen()) {
+            return;
+        }
+        recovered.forEach(each -> recorder().mark(each, HistoryEventKind.RESTARTED));
+        recovered = List.of();
+        if (stopped) {
+            stopped = false;
+            catalog().all().forEach(each -> recorder().mark(each, HistoryEventKind.RESUMED));
+        }
+        List<QueueSpec> wanted = host.settings().histories().stream()
+                .flatMap(each -> Stream.of(each.messageStream(), each.eventStream())).toList();
+        publish();
+        for (QueueProxy stream : List.copyOf(streams.values())) {
+            if (wanted.stream().noneMatch(each -> each.name().equals(stream.queue().name()))) {
+                streams.remove(stream.queue().name());
+                stream.run(host.home().loop, stream.queue()::remove);
+            }
+        }
+        wanted.stream().filter(each -> !streams.containsKey(each.name())).forEach(this::declare);
+    }
+
+    private void declare(QueueSpec spec) {
+        QueueOptions options;
+        try {
+            options = QueueOptions.parse(spec, host.name());
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new IllegalStateException("invalid arguments for the stream of a history", e);
+        }
+        host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, Ownership.INTERNAL, options,
+                null, new CrossLoopCallback<>(host.home().loop, Callback.of(_ -> {},
+                        error -> LogEvent.HISTORY_NOT_CREATED.log(LOG,
+                                "Failed to create the history stream '{}' in virtual host '{}': {}", spec.name(),
+                                host.name(), error))));
+    }
+
+    @Override
+    public void onQueueAdded(QueueProxy queue) {
+        if (isStream(queue)) {
+            streams.put(queue.queue().name(), queue);
+            publish();
+            catalog().all().stream().filter(each -> each.events().equals(queue) || each.messages().equals(queue))
+                    .forEach(each -> recorder().mark(each, HistoryEventKind.CREATED));
+        }
+    }
+
+    private void publish() {
+        List<MessageHistory> all = new ArrayList<>();
+        for (HistorySettings each : host.settings().histories()) {
+            if (streams.get(each.messageStream().name()) instanceof QueueProxy messages
+                    && streams.get(each.eventStream().name()) instanceof QueueProxy events) {
+                all.add(new MessageHistory(each, messages, events));
+            }
+        }
+        catalog.publish(new MessageHistory.Catalog(host.settings(), List.copyOf(all)));
+    }
+
+    /** Completes with whether the events of all loops have reached their streams. May be called from any thread. */
+    public CompletableFuture<Boolean> flush() {
+        CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
+        for (Loop loop : host.home().loops) {
+            CompletableFuture<Boolean> own = new CompletableFuture<>();
+            loop.execute(() -> host.queueHost(loop.index()).history.flushAll(own::complete));
+            all = all.thenCombine(own, Boolean::logicalAnd);
+        }
+        return all;
+    }
+
+    /** Records that no event is missing, before a shutdown or a move. May be called from any thread. */
+    public CompletableFuture<?> stop() {
+        if (catalog().all().isEmpty()) {
+            return CompletableFuture.completedFuture(true);
+        }
+        return flush().thenCompose(complete -> BatchedLoopQuery.query(host.home().loop, () -> {
+            if (complete && recovered.isEmpty()) {
+                stopped = true;
+                catalog().all().forEach(each -> recorder().mark(each, HistoryEventKind.STOPPED));
+            }
+            return complete;
+        })).thenCompose(_ -> flush());
+    }
+}

@@ -1,0 +1,227 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexBlockStore;
+import io.sluicemq.broker.queue.index.IndexEntry;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.JournalReadCallback;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Keeps one queue's index blocks in the journal of its loop. */
+@LoopOwned
+final class JournalIndexBlockStore implements IndexBlockStore {
+
+    private static final Logger LOG = LoggerFactory.getLogger(JournalIndexBlockStore.class);
+
+    private static final int MIN_LEAF_ENTRIES = 4;
+    /** Each priority keeps about four leaves in memory, which together are then a quarter of the queue's share. */
+    private static final int SHARE_BYTES_PER_LEAF_ENTRY = 256;
+    /** Compaction rewrites a leaf for each segment that its messages are in, so small segments have small leaves. */
+    private static final int SEGMENT_BYTES_PER_LEAF_ENTRY = 8192;
+    private static final int SEGMENT_BYTES_PER_SCHEDULED_ENTRY = 2048;
+    /** The removals of a purge that may wait for the disk. */
+    private static final int MAX_UNSYNCED_REMOVALS = 32_768;
+
+    private final Queue queue;
+    private final LoopContext context;
+    private final LoopQueueHost queueHost;
+    private final LogRateLimiter failures;
+    private final ArrayDeque<Discard> discards = new ArrayDeque<>(0);
+
+    JournalIndexBlockStore(Queue queue, LoopContext context, LoopQueueHost queueHost, LogRateLimiter failures) {
+        this.queue = queue;
+        this.context = context;
+        this.queueHost = queueHost;
+        this.failures = failures;
+    }
+
+    @Override
+    public Loop loop() {
+        return context.loop;
+    }
+
+    @Override
+    public int leafEntries() {
+        long shareBytes = context.memory.maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
+        long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
+                context.journal().segmentBytes() / SEGMENT_BYTES_PER_LEAF_ENTRY);
+        return Integer.highestOneBit(Math.clamp(entries, MIN_LEAF_ENTRIES, BlockContents.MAX_ENTRIES));
+    }
+
+    @Override
+    public int maxScheduledEntries() {
+        long entries = Math.min(context.memory.maxResidentBytes() / ScheduledMessage.HEAP_BYTES,
+                context.journal().segmentBytes() / SEGMENT_BYTES_PER_SCHEDULED_ENTRY);
+        return (int) Math.max(entries, 2 * MIN_LEAF_ENTRIES);
+    }
+
+    @Override
+    public @Nullable IndexBlock write(BlockContents contents, long firstSequence, long lastSequence) {
+        ByteBuffer record = contents.toRecord(queue.id(), firstSequence);
+        int bytes = record.remaining();
+        // Consumers load blocks on a full disk too, so the reserve is better spent than the heap.
+        long position = context.journal().appendIndexBlock(record, context.memory.isLow());
+        if (position == BrokerJournal.NONE) {
+            return null;
+        }
+        context.counters.increment(Counter.INDEX_BLOCKS);
+        context.counters.increment(Counter.INDEX_BLOCK_WRITES);
+        IndexBlock block = contents.summarize(position, bytes, firstSequence, lastSequence);
+        countChange(block);
+        return block;
+    }
+
+    @Override
+    public void whenWritable(Runnable task) {
+        queueHost.whenWritable(task);
+    }
+
+    @Override
+    public void read(IndexBlock block, Consumer<BlockContents> onRead, Consumer<IOException> onFailed) {
+        context.journal().read(new long[] {block.position()}, 1, new JournalReadCallback() {
+            private @Nullable BlockContents contents;
+            private @Nullable IOException malformed;
+
+            @Override
+            public void onRecord(long position, int type, ByteBuffer payload) {
+                try {
+                    contents = BlockContents.ofRecord(block, payload);
+                } catch (MalformedRecordException e) {
+                    malformed = context.journal().corruptionAt(position, String.valueOf(e.getMessage()));
+                }
+            }
+
+            @Override
+            public void onComplete(int records, @Nullable IOException failure) {
+                if (contents != null) {
+                    context.counters.increment(Counter.INDEX_BLOCK_READS);
+                    onRead.accept(contents);
+                    return;
+                }
+                IOException cause = requireNonNull(failure == null ? malformed : failure);
+                if (context.journal().contains(block.position())) { // otherwise the block was released meanwhile
+                    LogEvent.INDEX_UNREADABLE.log(LOG, failures, context.loop.nanoTime(),
+                            "Failed to read an index block of {}, which lists {} messages. Cause: {}", queue,
+                            block.totals().entries(), cause.toString());
+                }
+                onFailed.accept(cause);
+            }
+        });
+    }
+
+    @Override
+    public void onUnlinked(IndexBlock block) {
+        if (block.hasDurable()) {
+            context.journal().keepForCheckpoints(block.position());
+        }
+    }
+
+    @Override
+    public void release(IndexBlock block) {
+        context.counters.decrement(Counter.INDEX_BLOCKS);
+        context.journal().releasePaged(block.position(), block.payloadBytes());
+        countChange(block);
+    }
+
+    private void countChange(IndexBlock block) {
+        if (!block.isDirectory()) {
+            context.journal().onIndexChanged(block.durable().entries());
+        }
+    }
+
+    /**
+     * Releases blocks that have left the index, and passes their entries to {@code remove}. Checkpoints do not wait for
+     * this: they contain none of the messages.
+     *
+     * @param recoverable false if the journal has the queue's deletion, after which recovery reads none of its blocks
+     */
+    void discard(List<IndexBlock> blocks, boolean recoverable, Consumer<IndexEntry> remove) {
+        discards.add(new Discard(blocks, recoverable, remove));
+        if (discards.size() == 1) {
+            discards.element().next();
+        }
+    }
+
+    void afterDiscards(Runnable task) {
+        if (discards.isEmpty()) {
+            task.run();
+        } else {
+            discards.getLast().waiting.add(task);
+        }
+    }
+
+    private final class Discard {
+        private final ArrayDeque<IndexBlock> remaining;
+        private final boolean recoverable;
+        private final Consumer<IndexEntry> remove;
+        private final List<Runnable> waiting = new ArrayList<>(0);
+        private int unsynced;
+
+        Discard(List<IndexBlock> blocks, boolean recoverable, Consumer<IndexEntry> remove) {
+            this.remaining = new ArrayDeque<>(blocks);
+            this.recoverable = recoverable;
+            this.remove = remove;
+        }
+
+        void next() {
+            if (remaining.isEmpty()) {
+                discards.remove();
+                if (!discards.isEmpty()) {
+                    discards.element().next();
+                }
+                waiting.forEach(Runnable::run);
+            } else if (recoverable && unsynced >= MAX_UNSYNCED_REMOVALS) { // a deletion must not wait for a full disk
+                unsynced = 0;
+                context.whenDurable(this::next);
+            } else {
+                read(remaining.element(), this::onRead, this::onFailed);
+            }
+        }
+
+        private void onRead(BlockContents contents) {
+            IndexBlock block = remaining.remove();
+            contents.blocks().reversed().forEach(remaining::addFirst);
+            contents.entries().forEach(remove);
+            unsynced += contents.entries().size();
+            if (recoverable || !block.hasDurable()) {
+                onUnlinked(block);
+                release(block);
+            } else {
+                context.counters.decrement(Counter.INDEX_BLOCKS);
+                queue.journal().releaseRecord(block.position(), block.payloadBytes(), null);
+            }
+            next();
+        }
+
+        /** The records that a corrupt block lists are unknown, so they stay on disk until the next start. */
+        private void onFailed(IOException failure) {
+            if (failure instanceof CorruptJournalException) {
+                context.journal().requestCheckpoint();
+                onRead(new BlockContents(List.of(), List.of()));
+            } else {
+                context.loop.schedule(RETRY_NANOS, this::next);
+            }
+        }
+    }
+}

@@ -1,0 +1,157 @@
+package io.sluicemq.broker.host;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.feature.history.HistoryRecorder;
+import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.deadletter.DeadLetterPublisher;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueHost;
+import io.sluicemq.broker.queue.context.DeadLetterSink;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** One virtual host on one loop: connects its queues there to the journal, dead-lettering and the topology. */
+@LoopOwned
+public final class LoopQueueHost implements QueueHost {
+
+    final HistoryRecorder history;
+
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final QueueServices services;
+    private final DeadLetterPublisher deadLetters;
+    private final List<Runnable> awaitingJournal = new ArrayList<>(0);
+    private final Runnable capacityListener = this::onJournalCapacity;
+
+    LoopQueueHost(VirtualHost host, LoopContext context) {
+        this.host = host;
+        this.context = context;
+        this.history = new HistoryRecorder(context, host.histories::catalog, host.config().names());
+        this.services = new QueueServices(
+                context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching,
+                host.share(Resource.TOPOLOGY_MEMORY),
+                host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
+                context.metrics.events, host.topicConsumers,
+                () -> host.placement().isFrozen() && !host.isDeleted(), history);
+        this.deadLetters =
+                new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
+    }
+
+    /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
+    public void open() {
+        context.journalBackpressure.addCapacityListener(capacityListener);
+    }
+
+    /** Unregisters a deleted host once none of its work waits for the journal. */
+    void close() {
+        history.flush();
+        if (awaitingJournal.isEmpty() && !deadLetters.awaitsJournal()) {
+            context.journalBackpressure.removeCapacityListener(capacityListener);
+        } else {
+            awaitingJournal.add(this::close);
+        }
+    }
+
+    private void onJournalCapacity() {
+        deadLetters.onJournalCapacity();
+        history.flush();
+        awaitingJournal.forEach(context.loop::execute);
+        awaitingJournal.clear();
+        if (context == host.home()) {
+            host.resumeChanges();
+        }
+    }
+
+    /** Runs {@code task} once when the journal may have capacity again. */
+    void whenWritable(Runnable task) {
+        awaitingJournal.add(task);
+    }
+
+    Message decode(ByteBuffer record) throws MalformedRecordException {
+        return MessageRecord.decode(record, host.config()::format, context.journal().chunks()::find);
+    }
+
+    public AdmissionController admission() {
+        return deadLetters.admission();
+    }
+
+    void retryDeadLetters() {
+        deadLetters.retryHeld();
+    }
+
+    @Override
+    public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
+        return queue.role().has(QueueRole.Rule.TOPIC_ACCOUNTS)
+                && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
+                        ? accounts.accountOf(queue)
+                        : null;
+    }
+
+    @Override
+    public void recount() {
+        host.home().loop.execute(() -> host.recount().start(false, () -> {}));
+    }
+
+    @Override
+    public void onRemoved(Queue queue) {
+        context.counters.add(Counter.QUEUES, queue.role() == QueueRole.HISTORY ? 0 : -1);
+        context.queues.remove(queue);
+        context.disk.remove(queue);
+        context.memory.holders().onRemoved(queue);
+        context.periodicTasks.cancel(queue);
+        if (queue.persistence().hasJournaledDeadLetters()) {
+            queue.persistence().recordDeadLetters(context.journal()::append);
+            context.journal().append(queue.persistence().tombstone());
+        } else if (queue.journal().tryDeleteFromFullJournal()) {
+            context.queuesById.remove(queue.id());
+        } else {
+            deleteFromJournal(queue);
+        }
+        context.loop.send(host.home().loop, () -> host.topology().queueRemoved(queue));
+    }
+
+    void deleteFromJournal(Queue queue) {
+        context.queuesById.remove(queue.id());
+        if (queue.isJournaled()) {
+            context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
+        }
+    }
+
+    @Override
+    public QueueServices services() {
+        return services;
+    }
+
+    @Override
+    public SlowConsumerListener slowConsumerListener() {
+        return context.metrics.slowConsumers;
+    }
+
+    @Override
+    public DeadLetterSink deadLettersFor(Queue queue) {
+        return deadLetters.sinkFor(queue);
+    }
+
+    @Override
+    public QueueJournal journalFor(Queue queue) {
+        return new QueueJournalAdapter(queue, context, this);
+    }
+}

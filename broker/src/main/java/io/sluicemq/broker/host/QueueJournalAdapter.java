@@ -1,0 +1,358 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.eventloop.SlicedTask;
+import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.index.BlockContents;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.StoredIndex;
+import io.sluicemq.store.ChunkSequence;
+import io.sluicemq.store.CorruptJournalException;
+import io.sluicemq.store.JournalReadCallback;
+import io.sluicemq.store.OmittedRange;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Records and reads one queue's messages in the journal of its loop. */
+@LoopOwned
+final class QueueJournalAdapter implements QueueJournal {
+
+    private static final Logger LOG = LoggerFactory.getLogger(QueueJournalAdapter.class);
+
+    private final Queue queue;
+    private final LoopContext context;
+    private final LoopQueueHost queueHost;
+    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
+
+    private boolean deletedFromFullJournal;
+    private @Nullable JournalIndexBlockStore indexBlocks;
+
+    QueueJournalAdapter(Queue queue, LoopContext context, LoopQueueHost queueHost) {
+        this.queue = queue;
+        this.context = context;
+        this.queueHost = queueHost;
+    }
+
+    @Override
+    public void recordRemoval(long position, int share, @Nullable Completion completion) {
+        context.journal().removed(queue.id(), position, share, completion);
+        if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
+            queueHost.deleteFromJournal(queue);
+        }
+    }
+
+    private boolean hasTombstone() {
+        return queue.isRemoved() && context.queuesById.containsKey(queue.id());
+    }
+
+    @Override
+    public void releaseRecord(long position, int share, @Nullable Completion completion) {
+        if (deletedFromFullJournal && completion == null) {
+            context.journal().releaseDeleted(position, share);
+        } else {
+            context.journal().releaseWhenDurable(position, share, completion);
+        }
+    }
+
+    @Override
+    public boolean tryDeleteFromFullJournal() {
+        deletedFromFullJournal = queue.isJournaled() && queue.account().usedMessages() > 0
+                && context.journal().tryAppendDeletion(queue.id());
+        return deletedFromFullJournal;
+    }
+
+    @Override
+    public void discard(PagedIndex messages, boolean queueDeleted) {
+        if (messages.stored() instanceof StoredIndex stored) {
+            discard(stored.takeAll(), queueDeleted);
+        }
+        discardInSlices(() -> discardFirst(messages, queueDeleted));
+    }
+
+    @Override
+    public void discard(List<IndexBlock> blocks, boolean queueDeleted) {
+        if (!blocks.isEmpty()) {
+            indexBlocks().discard(blocks, !queueDeleted || hasTombstone(),
+                    each -> discardRecord(each.location(), each.share(), queueDeleted));
+        }
+    }
+
+    @Override
+    public void afterDiscards(Runnable task) {
+        if (indexBlocks == null || !queue.isJournaled()) {
+            task.run();
+        } else {
+            indexBlocks.afterDiscards(task);
+        }
+    }
+
+    @Override
+    public JournalIndexBlockStore indexBlocks() {
+        if (indexBlocks == null) {
+            indexBlocks = new JournalIndexBlockStore(queue, context, queueHost, failures);
+        }
+        return indexBlocks;
+    }
+
+    @Override
+    public void discardInSlices(BooleanSupplier removeOne) {
+        new SlicedTask(context).repeat(removeOne).start();
+    }
+
+    @Override
+    public void recordDelivered() {
+        context.journal().beforeFlush(() -> {
+            long upTo = queue.persistence().takeDeliveredUpTo();
+            if (!queue.isRemoved()) {
+                context.journal().delivered(queue.id(), upTo);
+            }
+        });
+    }
+
+    @Override
+    public void recordTransfers(BridgeRecord.Transfers transfers) {
+        context.journal().append(transfers);
+    }
+
+    @Override
+    public void recordXa(XaRecord record) {
+        context.journal().append(record);
+    }
+
+    @Override
+    public void recordOffsets(List<IndexEntry> entries) {
+        ByteBuffer record = new BlockContents(List.of(), entries).toRecord(queue.id(), 0);
+        // The record may have to wait, and its buffer has the size of the worst case.
+        context.journal().appendStreamOffsets(ByteBuffer.allocate(record.remaining()).put(record).flip());
+    }
+
+    @Override
+    public long writeDurable(Message message) {
+        Message copy = message.withBodyOf(message).forQueue(queue.id()); // other loops may read the original
+        copy.makeDurable();
+        long position = queue.disk().isLimited() || !context.journal().fits(copy, 1)
+                ? BrokerJournal.NONE
+                : context.journal().append(copy, new long[] {queue.id()});
+        if (position >= 0) {
+            onStored(true, message.sizeBytes(), lastRecordBytes());
+        }
+        return position;
+    }
+
+    @Override
+    public boolean isReplicated() {
+        return queue.isJournaled() && context.journal().isReplicated();
+    }
+
+    @Override
+    public void whenDurable(Runnable task) {
+        context.whenDurable(task);
+    }
+
+    @Override
+    public void whenSynced(Runnable task) {
+        context.journal().whenSynced(task);
+    }
+
+    @Override
+    public void recordFailedDelivery(long position, int count) {
+        context.journal().failed(queue.id(), position, count);
+    }
+
+    @Override
+    public long writeTransient(Message message) {
+        return pageOut(message, true);
+    }
+
+    @Override
+    public long writeTransientNow(Message message) {
+        return pageOut(message, false);
+    }
+
+    private long pageOut(Message message, boolean retries) {
+        onStored(false, 0, 0);
+        if (retries && queue.disk().isLimited()) {
+            return JOURNAL_FULL;
+        }
+        long position = message.holders() instanceof SharedMessageState shared
+                ? shared.pageOut(message, queue.id(), retries, context.journal())
+                : context.journal().pageOut(message, queue.id(), retries);
+        if (position < 0) {
+            return position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+        }
+        onStored(false, message.memoryBytes(), lastRecordBytes());
+        return position;
+    }
+
+    @Override
+    public void onStored(boolean persistent, long sizeBytes, long shareBytes) {
+        if (queue.disk().onStored(persistent, sizeBytes, shareBytes)) {
+            context.disk.track(queue);
+        }
+    }
+
+    @Override
+    public void requestDiskSample() {
+        context.disk.onUsageChanged();
+    }
+
+    @Override
+    public int lastRecordBytes() {
+        return context.journal().lastShare();
+    }
+
+    @Override
+    public void releaseTransient(long position, int share) {
+        context.journal().releasePaged(position, share);
+    }
+
+    @Override
+    public void requestPageOut() {
+        context.memory.pageOuts().add(queue);
+    }
+
+    @Override
+    public void whenWritable(Runnable task) {
+        queueHost.whenWritable(task);
+    }
+
+    @Override
+    public void read(long[] positions, int count, long sizeBytes, MessageReadCallback batch) {
+        long bytes = withoutChunks(positions, count, sizeBytes);
+        boolean large = bytes / count >= OutputHold.MIN_BYTES;
+        Runnable reserve =
+                () -> context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
+        if (large) {
+            context.memory.budget().unsent().admitRead(context.loop, bytes, reserve);
+        } else {
+            reserve.run();
+        }
+    }
+
+    /** Returns the part of the messages' size that a read brings into memory. */
+    private long withoutChunks(long[] positions, int count, long sizeBytes) {
+        long bytes = sizeBytes;
+        for (int i = 0; i < count && sizeBytes / count >= OutputHold.MIN_BYTES; i++) {
+            if (context.journal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
+                bytes -= sequence.length();
+            }
+        }
+        return Math.max(bytes, 0);
+    }
+
+    @Override
+    public boolean quarantineIfCorrupt(Message message) {
+        return corruption(message) instanceof IOException failure && quarantine(failure);
+    }
+
+    private static @Nullable IOException corruption(Message message) {
+        return message.chunks() instanceof JournalBody body ? body.sequence().corruption() : null;
+    }
+
+    @Override
+    public boolean quarantine(IOException failure) {
+        if (!(failure instanceof CorruptJournalException corrupt)) {
+            LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, context.loop.nanoTime(),
+                    "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}", queue,
+                    failure.toString());
+            return false;
+        }
+        context.counters.increment(Counter.QUARANTINED);
+        LogEvent.MESSAGE_QUARANTINED.log(LOG, "Quarantined a corrupt message of {}: {} at offset {}", queue,
+                corrupt.file(), corrupt.offset());
+        return true;
+    }
+
+    private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
+        context.journal().read(positions, count, new JournalReadCallback() {
+            private @Nullable IOException decodeError;
+            private int decoded;
+
+            @Override
+            public OmittedRange omittedRange() {
+                return MessageRecord.LONG_QUEUE_LIST;
+            }
+
+            @Override
+            public void onRecord(long position, int type, ByteBuffer payload) {
+                if (decodeError != null) {
+                    return;
+                }
+                context.counters.increment(Counter.PAGED_IN);
+                context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
+                try {
+                    Message message = queueHost.decode(MessageRecord.afterOmission(payload)).forQueue(queue.id());
+                    decodeError = corruption(message);
+                    if (decodeError == null) {
+                        batch.onMessage(message);
+                        decoded++;
+                    }
+                } catch (MalformedRecordException e) {
+                    decodeError = e;
+                }
+            }
+
+            @Override
+            public void onComplete(int records, @Nullable IOException failure) {
+                context.memory.reads().release(bytes);
+                batch.onComplete(decoded, decodeError == null ? failure : decodeError);
+                if (large) {
+                    context.memory.budget().unsent().onReadCompleted(bytes);
+                }
+            }
+        });
+    }
+
+    private boolean discardFirst(PagedIndex messages, boolean queueDeleted) {
+        if (messages.isEmpty()) {
+            return false;
+        }
+        long position = messages.firstPosition();
+        if (position < 0) {
+            Message message = requireNonNull(messages.firstMessage());
+            if (message.charge() != null) {
+                message.charge().onRemoved(context.loop);
+            }
+            context.memory.release(message);
+        } else {
+            discardRecord(messages.firstLocation(), messages.firstShare(), queueDeleted);
+        }
+        messages.removeFirst();
+        return true;
+    }
+
+    private void discardRecord(long location, int share, boolean queueDeleted) {
+        if (PagedIndex.isTransient(location)) {
+            releaseTransient(PagedIndex.position(location), share);
+        } else if (queueDeleted) {
+            releaseRecord(location, share, null);
+        } else {
+            recordRemoval(location, share, null);
+        }
+    }
+}

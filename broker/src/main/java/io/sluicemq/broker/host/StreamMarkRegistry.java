@@ -1,0 +1,176 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.BridgeRecord;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** The high-water marks of a virtual host's inbound link streams. Owned by the host's home loop. */
+@LoopOwned
+public final class StreamMarkRegistry {
+
+    /** The memory that one user's marks may use: about 20,000 streams. */
+    public static final long MAX_BYTES_PER_USER = 8 << 20;
+
+    private static final int OVERHEAD_BYTES = 256;
+
+    /** The one link that may write to a stream. */
+    public interface Receiver {
+        Loop loop();
+
+        /** Stops storing messages, and runs {@code then} once the stored ones are durable. Called on its own loop. */
+        void handOver(Runnable then);
+    }
+
+    private static final class StreamState {
+        /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
+        final SnapshotRef<BridgeRecord.Mark> mark;
+
+        @Nullable
+        Receiver receiver;
+
+        StreamState(BridgeRecord.Mark mark) {
+            this.mark = new SnapshotRef<>(mark);
+        }
+    }
+
+    private final VirtualHost host;
+    private final Map<String, StreamState> streams = new LinkedHashMap<>();
+    private final Map<String, Long> bytesByUser = new HashMap<>();
+
+    StreamMarkRegistry(VirtualHost host) {
+        this.host = host;
+    }
+
+    /** Adds a mark without journaling it. Call on the start-up thread for a recovered one. */
+    public void restore(BridgeRecord.Mark mark) {
+        streams.put(mark.stream(), new StreamState(mark));
+        // A full topology budget must not keep in-doubt messages from being resolved.
+        host.topology().budget.shareOfUser(mark.user()).acquire(sizeBytes(mark.stream()));
+        bytesByUser.merge(mark.user(), sizeBytes(mark.stream()), Long::sum);
+    }
+
+    private static long sizeBytes(String stream) {
+        return OVERHEAD_BYTES + 2L * stream.length();
+    }
+
+    /**
+     * Makes {@code receiver} the stream's writer, and responds when the mark is final and durable. Another user's stream
+     * is refused unless that user is {@code revoked}; a separate mark per user would cause duplicates after a rename.
+     */
+    public void open(
+            String name,
+            String user,
+            Predicate<String> revoked,
+            Receiver receiver,
+            CrossLoopCallback<SnapshotRef<BridgeRecord.Mark>> response) {
+        LoopContext home = host.home();
+        if (host.isDeleted()) {
+            response.failed(home.loop, host.notFound());
+            return;
+        }
+        if (!streams.containsKey(name)) {
+            // All shards share one user, and each has at most one stream per queue.
+            boolean fromShard = host.partition().isPartitioned() && user.equals(ShardNetwork.USER);
+            if (!fromShard && bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
+                home.metrics.limitExceeded(
+                        "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
+                response.failed(
+                        home.loop,
+                        new BrokerError.LimitReached("bytes of link streams", user, host.name(), MAX_BYTES_PER_USER));
+                return;
+            }
+            BridgeRecord.Mark mark = new BridgeRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
+            if (home.reserve.tryAcquire(host.holder().user(user),
+                    () -> mark.encode().length) instanceof BrokerError error) {
+                response.failed(home.loop, error);
+                return;
+            }
+            restore(mark);
+            append(mark);
+        }
+        StreamState stream = requireNonNull(streams.get(name));
+        String owner = stream.mark.get().user();
+        if (!owner.equals(user) && !revoked.test(owner)) {
+            String reason = "the link's stream belongs to another user; log in as the previous user, or remove its"
+                    + " 'link: true' on the receiving broker";
+            response.failed(
+                    home.loop, new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
+            return;
+        }
+        Receiver previous = stream.receiver;
+        stream.receiver = receiver;
+        Runnable respond = () -> {
+            setOwner(stream, user);
+            home.whenDurable(() -> response.done(home.loop, stream.mark));
+        };
+        if (previous == null) {
+            respond.run();
+        } else {
+            // A message that the previous receiver stored after the mark was read would be sent again.
+            home.loop.send(previous.loop(), () -> previous.handOver(() -> previous.loop().send(home.loop, respond)));
+        }
+    }
+
+    /** Call only while no receiver can raise the mark. */
+    private void setOwner(StreamState stream, String user) {
+        BridgeRecord.Mark old = stream.mark.get();
+        if (!old.user().equals(user) && !host.isDeleted()) {
+            releaseQuota(old);
+            bytesByUser.merge(user, sizeBytes(old.stream()), Long::sum);
+            host.topology().budget.shareOfUser(user).acquire(sizeBytes(old.stream()));
+            var owned = new BridgeRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
+            stream.mark.publish(owned);
+            append(owned);
+        }
+    }
+
+    private void releaseQuota(BridgeRecord.Mark mark) {
+        bytesByUser.merge(mark.user(), -sizeBytes(mark.stream()), Long::sum);
+        bytesByUser.remove(mark.user(), 0L);
+        host.topology().budget.shareOfUser(mark.user()).release(sizeBytes(mark.stream()));
+    }
+
+    /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
+    public void close(String name, @Nullable Receiver receiver, boolean forget) {
+        StreamState stream = streams.get(name);
+        if (stream == null || stream.receiver != receiver) {
+            return;
+        }
+        stream.receiver = null;
+        BridgeRecord.Mark mark = stream.mark.get();
+        if (forget || mark.highWaterMark() == 0) {
+            streams.remove(name);
+            releaseQuota(mark);
+            append(new BridgeRecord.MarkForgotten(mark.streamId()));
+        }
+    }
+
+    /** Removes a stream of a deleted virtual host, even if its receiver has not closed yet. */
+    void forget(String name) {
+        if (streams.get(name) instanceof StreamState stream) {
+            close(name, stream.receiver, true);
+        }
+    }
+
+    private void append(BridgeRecord record) {
+        host.home().journal().append(record);
+    }
+
+    /** Returns the marks for a checkpoint. */
+    public List<BridgeRecord.Mark> records() {
+        return streams.values().stream().map(stream -> stream.mark.get()).toList();
+    }
+}

@@ -1,0 +1,150 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.TopologyBudget.Named;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.Bound;
+import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.recovery.RecoveredQueue;
+import io.sluicemq.broker.recovery.RecoveredVirtualHost;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Converts a virtual host's topology into the records of a checkpoint, and rebuilds it after recovery. */
+@LoopOwned
+public final class TopologyPersistence {
+
+    private final VirtualHost host;
+    private final LoopContext home;
+    private final TopologyWriter writer;
+    private final SnapshotRef<RoutingTable<QueueProxy>> published;
+
+    TopologyPersistence(VirtualHost host, SnapshotRef<RoutingTable<QueueProxy>> published) {
+        this.host = host;
+        this.home = host.home();
+        this.writer = host.topology();
+        this.published = published;
+    }
+
+    /** The records that describe the durable part of the topology, for a checkpoint. */
+    public List<TopologyRecord> durableRecords() {
+        home.loop.assertCurrent();
+        RoutingTable<QueueProxy> table = published.get();
+        List<TopologyRecord> records = new ArrayList<>(writer.addresses().durableRecords());
+        RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
+        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+            if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
+                records.add(ExchangeDeclared.of(host.name(), exchange.spec().toDeclaration(),
+                        writer.budget.userOf(new Named(Kind.EXCHANGE, exchange.name()))));
+            }
+        }
+        for (QueueProxy proxy : table.queues()) {
+            if (proxy.queue().isJournaled()) {
+                records.add(writer.declared(proxy));
+                long originalId = proxy.queue().persistence().originalId();
+                if (originalId != proxy.queue().id()) {
+                    records.add(new TopologyRecord.QueueImported(proxy.queue().id(), originalId));
+                }
+            }
+        }
+        for (Exchange<QueueProxy> exchange : table.exchanges()) {
+            for (Binding binding : exchange.bindings()) {
+                if (TopologyWriter.isDurable(table, binding)) {
+                    records.add(Bound.of(host.name(), binding.toSpec(), writer.budget.userOf(binding)));
+                }
+            }
+        }
+        if (!host.placement().copy().equals(VirtualHostCopy.UNPLACED)) {
+            records.add(host.placement().toRecord());
+        }
+        return records;
+    }
+
+    /**
+     * Restores the topology before any loop uses the host. Returns the unstarted queues.
+     *
+     * @param accounts null if the journal has started; {@link VirtualHost#recountImported} must then follow
+     */
+    public List<QueueProxy> restore(RecoveredVirtualHost recovered, @Nullable MulticastAccountRecovery accounts) {
+        RoutingTable<QueueProxy> table = published.get();
+        int exchanges = 0;
+        int bindings = 0;
+        for (ExchangeDeclared each : recovered.exchanges()) {
+            var spec = TopologyWriter.routingSpec(each.toSpec());
+            if (table.declareExchange(spec) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                table = applied.table();
+                exchanges++;
+                host.updateExchangeAccount(each.name());
+                writer.budget.restore(new Named(Kind.EXCHANGE, each.name()), each.declaredBy(),
+                        HeapSizeEstimator.ofExchange(spec));
+            }
+        }
+        table = writer.addresses().restore(host.withPolicies(table), recovered);
+        List<QueueProxy> restored = new ArrayList<>();
+        for (RecoveredQueue each : recovered.queues()) {
+            QueueProxy proxy = writer.recreate(each);
+            Queue queue = proxy.queue();
+            queue.persistence().setOriginalId(recovered.originalQueueIds().getOrDefault(each.id(), each.id()));
+            if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                table = applied.table();
+                restored.add(proxy);
+                if (queue.role() != QueueRole.HISTORY) {
+                    host.usage().queues().acquire();
+                }
+                writer.budget.restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
+                        TopologyBudget.bytesOf(queue.spec(), queue.options()));
+                if (each.declaredBy() != null) {
+                    host.queuesByUser().acquire(each.declaredBy());
+                }
+            } else {
+                throw new IllegalStateException("journal contains duplicate queue '" + queue.name() + "'");
+            }
+        }
+        for (Bound each : recovered.bindings()) {
+            Binding binding = BindingFactory.restore(each, host.filters());
+            if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                table = applied.table();
+                bindings++;
+                writer.budget.restore(binding, each.declaredBy(), TopologyBudget.bytesOf(binding, table));
+            }
+        }
+        published.publish(table);
+        if (accounts != null) {
+            accounts.rebuild(host, recovered.queues());
+        }
+        for (RecoveredQueue each : recovered.queues()) {
+            QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
+            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+        }
+        for (RecoveredQueue each : recovered.tombstones()) {
+            QueueProxy proxy = writer.recreate(each);
+            restored.add(proxy);
+            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+        }
+        int exchangeCount = exchanges;
+        int bindingCount = bindings;
+        home.loop.execute(() -> {
+            home.counters.add(Counter.QUEUES, restored.stream().filter(QueueProxy::isRoutable).count());
+            home.counters.add(Counter.EXCHANGES, exchangeCount);
+            home.counters.add(Counter.BINDINGS, bindingCount);
+            host.slowConsumerSettings().restored(published.get());
+        });
+        return restored;
+    }
+}

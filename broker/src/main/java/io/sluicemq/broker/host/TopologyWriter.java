@@ -1,0 +1,628 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.TopologyBudget.Named;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.Bound;
+import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueDefinition;
+import io.sluicemq.broker.recovery.RecoveredQueue;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.BindingFilter;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import io.sluicemq.broker.settings.QueueSettings;
+import io.sluicemq.broker.settings.ReservedQueueNames;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The single writer of a virtual host's exchanges, queues and bindings, owned by the host's home loop. Each change
+ * publishes a new routing table before responding, so a client that has the response sees the change.
+ */
+@LoopOwned
+public final class TopologyWriter {
+
+    public static final String ALTERNATE = "alternate-exchange";
+
+    /** The argument that keeps a binding of a link's durable queue out of the journal. */
+    public static final String TRANSIENT_BINDING = "x-link-transient";
+
+    private final VirtualHost host;
+    private final LoopContext home;
+    private final LoopContext[] contexts;
+    private final SnapshotRef<RoutingTable<QueueProxy>> published;
+    final TopologyBudget budget;
+    private final AddressWriter addresses;
+    private int nextLoop;
+
+    TopologyWriter(
+            VirtualHost host,
+            LoopContext home,
+            LoopContext[] contexts,
+            SnapshotRef<RoutingTable<QueueProxy>> published,
+            TopologyBudget budget) {
+        this.host = host;
+        this.home = home;
+        this.contexts = contexts;
+        this.published = published;
+        this.budget = budget;
+        this.addresses = new AddressWriter(host, home, published);
+        this.nextLoop = home.loop.index();
+    }
+
+    public AddressWriter addresses() {
+        return addresses;
+    }
+
+    /** Charges a new definition to topology memory, or fails the response and returns false. */
+    boolean charge(QueueOwner session, Object definition, long bytes, String name, CrossLoopCallback<?> response) {
+        boolean fits = checkCapacity(session, bytes, name, response);
+        if (fits) {
+            budget.charge(definition, session.holder(), bytes);
+        }
+        return fits;
+    }
+
+    /** Returns whether a new definition fits into topology memory, and otherwise fails the response. */
+    boolean checkCapacity(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+        if (host.isDeleted()) {
+            response.failed(home.loop, host.notFound());
+            return false;
+        }
+        Share share = budget.shareOf(session.holder());
+        if (share.fits(bytes)) {
+            return true;
+        }
+        response.failed(home.loop,
+                home.metrics.overloaded(share, "definition of " + bytes + " bytes for '" + name + "' by " + session));
+        return false;
+    }
+
+    /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
+    boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
+        Holder user = host.holder().user(session.principal().id());
+        return session instanceof BrokerQueueOwner
+                || !refuse(home.reserve.tryAcquire(user, () -> record.get().length), response);
+    }
+
+    /** Fails the response if there is a refusal, and returns whether it did. */
+    private boolean refuse(@Nullable BrokerError refusal, CrossLoopCallback<?> response) {
+        if (refusal != null) {
+            response.failed(home.loop, refusal);
+        }
+        return refusal != null;
+    }
+
+    // ---- exchanges and bindings
+
+    public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
+        boolean isNew = published.get().exchange(spec.name()) == null;
+        if (!refuse(host.partition().checkDeclaration(session, Kind.EXCHANGE, spec.name(), isNew), response)) {
+            declareExchange(session, spec, Ownership.ORDINARY, response);
+        }
+    }
+
+    /** Creates a fanout exchange that the session owns. Fails if the name is in use. */
+    public void createTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
+        if (published.get().exchange(name) != null) {
+            response.failed(home.loop, new BrokerError.InUse(Kind.EXCHANGE, name, host.name()));
+        } else {
+            declareExchange(session, new ExchangeSpec(name, "fanout", false, false, false, Map.of()),
+                    Ownership.temporary(session), response);
+        }
+    }
+
+    /** Deletes the exchange if the session owns it, and succeeds in any case. */
+    public void deleteTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
+        if (published.get().exchange(name) instanceof Exchange<QueueProxy> found
+                && found.spec().ownership().connection() == session) {
+            publishRemoval(published.get().deleteExchange(name, false));
+        }
+        response.done(home.loop, null);
+    }
+
+    private void declareExchange(QueueOwner session, ExchangeSpec spec, Ownership ownership,
+            CrossLoopCallback<@Nullable Void> response) {
+        BrokerError invalid = TopologyErrors.check(spec, host.name());
+        if (invalid != null) {
+            response.failed(home.loop, invalid);
+            return;
+        }
+        if (published.get().exchange(spec.name()) == null
+                && published.get().clashOf(spec.name()) instanceof String clash) {
+            response.failed(home.loop, TopologyErrors.clash(Kind.EXCHANGE, spec.name(), host.name(), clash));
+            return;
+        }
+        var declared = routingSpec(spec).with(ownership);
+        RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            if (spec.durable() && !chargeReserve(session,
+                    ExchangeDeclared.of(host.name(), spec, session.principal().id())::encode, response)) {
+                return;
+            }
+            long bytes = HeapSizeEstimator.ofExchange(declared);
+            if (!charge(session, new Named(Kind.EXCHANGE, spec.name()), bytes, spec.name(), response)) {
+                return;
+            }
+            home.counters.increment(Counter.EXCHANGES);
+            host.updateExchangeAccount(spec.name());
+            host.topologyListeners().forEach(listener -> listener.onExchangeChanged(spec.name(), true));
+            outcome = new RoutingTableUpdateResult.Applied<>(
+                    applied.table().withDefaultAlternate(spec.name(), host.policies().alternateOf(spec.name())),
+                    List.of(), List.of());
+        }
+        apply(outcome, spec.durable() ? ExchangeDeclared.of(host.name(), spec, session.principal().id()) : null, false,
+                Kind.EXCHANGE,
+                spec.name(), response);
+    }
+
+    /** Converts a valid declaration. */
+    static io.sluicemq.broker.routing.ExchangeSpec routingSpec(ExchangeSpec spec) {
+        return new io.sluicemq.broker.routing.ExchangeSpec(
+                spec.name(), requireNonNull(ExchangeType.fromLabel(spec.type())), spec.durable(), spec.autoDelete(),
+                spec.internal(),
+                Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
+    }
+
+    public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<@Nullable Void> response) {
+        // publish() journals the deletion and everything it cascades to.
+        apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
+    }
+
+    public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
+        BindingSpec effective = effectiveBinding(session, spec, response);
+        if (effective == null) {
+            return;
+        }
+        Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
+        Binding binding;
+        try {
+            binding = BindingFactory.compile(effective, host.filters(), session);
+        } catch (IllegalArgumentException e) {
+            response.failed(home.loop, new BrokerError.InvalidArgument(
+                    kind, spec.destination(), host.name(), BindingFilter.SELECTOR, String.valueOf(e.getMessage())));
+            return;
+        }
+        RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
+        boolean isNew = outcome instanceof RoutingTableUpdateResult.Applied;
+        if (refuse(host.partition().checkBinding(session, spec, isNew), response)) {
+            return;
+        }
+        TopologyRecord record =
+                isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
+        if (isNew && record != null && !chargeReserve(session, record::encode, response)) {
+            return;
+        }
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            if (charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
+                    response)) {
+                home.counters.increment(Counter.BINDINGS);
+                publish(applied, record);
+                host.onBound(binding);
+                removeReplacedBy(binding);
+                respond(record != null, response, null);
+            }
+            return;
+        }
+        if (outcome instanceof RoutingTableUpdateResult.Unchanged<QueueProxy>
+                && BindingFilter.isNoLocal(effective.arguments())) {
+            published.publish(published.get().withFilterOf(binding));
+        }
+        apply(outcome, record, false, kind, spec.destination(), response);
+    }
+
+    /** Applies the queue's {@code no-local}. Fails the response and returns null if the queue is locked. */
+    private @Nullable BindingSpec effectiveBinding(QueueOwner session, BindingSpec spec,
+            CrossLoopCallback<?> response) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        if (queue != null && queue.queue().isLockedFor(session)) {
+            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
+            return null;
+        }
+        return queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue());
+    }
+
+    private void removeReplacedBy(Binding added) {
+        for (Binding each : BindingFactory.replacedBy(added, published.get())) {
+            publishRemoval(published.get().unbind(each));
+        }
+    }
+
+    /** Journals and publishes the removal of a binding or an exchange, if it changes the table. */
+    public void publishRemoval(RoutingTableUpdateResult<QueueProxy> outcome) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            publish(applied, null);
+        }
+    }
+
+    /** A binding is durable if both of its ends are. */
+    public static boolean isDurable(RoutingTable<QueueProxy> table, Binding binding) {
+        Exchange<QueueProxy> source = table.exchange(binding.source());
+        if (source == null || !source.spec().durable()) {
+            return false;
+        }
+        if (binding.kind() == Binding.Kind.EXCHANGE) {
+            Exchange<QueueProxy> destination = table.exchange(binding.destination());
+            return destination != null && destination.spec().durable();
+        }
+        QueueProxy queue = table.queue(binding.destination());
+        return queue != null
+                && queue.queue().isJournaled()
+                && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
+    }
+
+    /** Returns the effect that {@link #unbind} would have. */
+    public RoutingTableUpdateResult<QueueProxy> withoutBinding(BindingSpec spec) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        return published.get()
+                .unbind(BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue())));
+    }
+
+    public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
+        if (effectiveBinding(session, spec, response) instanceof BindingSpec effective) {
+            Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
+            // publish() journals the removal.
+            apply(published.get().unbind(BindingFactory.of(effective)), null, true, kind, spec.destination(), response);
+        }
+    }
+
+    /** @param added the journal record for a durable addition, or null */
+    private void apply(
+            RoutingTableUpdateResult<QueueProxy> outcome, @Nullable TopologyRecord added, boolean removal, Kind kind,
+            String name, CrossLoopCallback<@Nullable Void> response) {
+        switch (outcome) {
+            case RoutingTableUpdateResult.Applied<QueueProxy> applied ->
+                respond(publish(applied, added), response, null);
+            case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged -> {
+                // An identical earlier change may not be durable yet, and this caller relies on it too.
+                respond(removal || added != null, response, null);
+            }
+            case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
+                response.failed(home.loop, TopologyErrors.of(refused.reason(), kind, name, host.name()));
+        }
+    }
+
+    /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
+    private <T extends @Nullable Object> void respond(boolean durable, CrossLoopCallback<T> response, T result) {
+        if (durable) {
+            home.whenDurable(() -> response.done(home.loop, result));
+        } else {
+            response.done(home.loop, result);
+        }
+    }
+
+    /** Journals the change and publishes the new table; returns whether the change is durable. */
+    private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, @Nullable TopologyRecord added) {
+        boolean durable = added != null;
+        home.counters.add(Counter.EXCHANGES, -applied.deletedExchanges().size());
+        home.counters.add(Counter.BINDINGS, -applied.removedBindings().size());
+        RoutingTable<QueueProxy> before = published.get();
+        applied.removedBindings().forEach(budget::release);
+        applied.deletedExchanges().forEach(exchange -> budget.release(new Named(Kind.EXCHANGE, exchange.name())));
+        for (Binding binding : applied.removedBindings()) {
+            if (isDurable(before, binding)) {
+                durable = true;
+                append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec(), null)));
+            }
+        }
+        for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
+            if (exchange.spec().durable()) {
+                durable = true;
+                append(new TopologyRecord.ExchangeDeleted(host.name(), exchange.name()));
+            }
+        }
+        if (added != null) {
+            append(added);
+        }
+        published.publish(applied.table());
+        host.routesChanged();
+        host.onUnbound(applied.removedBindings(), before);
+        for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
+            host.topologyListeners().forEach(listener -> listener.onExchangeChanged(exchange.name(), false));
+        }
+        if (!applied.deletedExchanges().isEmpty()) {
+            host.pruneExchangeAccounts(applied.deletedExchanges());
+            for (Binding binding : applied.removedBindings()) {
+                if (published.get().queue(binding.destination()) instanceof QueueProxy queue
+                        && requireNonNull(before.exchange(binding.source())).spec().ownership()
+                                .is(Ownership.Kind.ORDINARY)) {
+                    host.ruleApplier().keepSubscribed(queue);
+                }
+            }
+        }
+        return durable;
+    }
+
+    private void append(TopologyRecord record) {
+        home.journal().append(record);
+    }
+
+    // ---- queues
+
+    /** A binding created atomically with its queue. */
+    public record InitialBinding(String exchange, String routingKey) {
+
+        BindingSpec binding(String queue) {
+            return new BindingSpec(exchange, queue, false, routingKey, Map.of());
+        }
+    }
+
+    /** Declares a queue for the configuration or an administrator's definitions, whose arguments are trusted. */
+    public void declareQueue(
+            QueueOwner session, QueueSpec spec, QueueOptions options, CrossLoopCallback<QueueStatus> response) {
+        boolean ofAddress = spec.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC);
+        declareQueue(session, spec, ofAddress ? Ownership.ADDRESS_QUEUE : Ownership.ORDINARY, options, null, response);
+    }
+
+    /**
+     * @param ownership applies only if the queue is new
+     * @param bound a binding to create in the same change, or null
+     */
+    public void declareQueue(
+            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
+            @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+        if (bound != null && spec.routingType() == RoutingType.ANYCAST && !spec.address().equals(spec.name())) {
+            // A binding would make it a multicast queue too.
+            declareQueue(session, spec, ownership, options, null, response);
+            return;
+        }
+        if (bound != null && published.get().exchange(bound.exchange) == null) {
+            response.failed(home.loop, host.noExchange(bound.exchange));
+            return;
+        }
+        String name = spec.name();
+        if (name.isEmpty()) {
+            do {
+                name = QueueSpec.GENERATED_NAME_PREFIX + host.newName();
+            } while (published.get().queue(name) != null);
+        }
+        if (ReservedQueueNames.roleOf(name) != spec.role()) {
+            response.failed(home.loop,
+                    new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
+            return;
+        }
+        QueueProxy existing = published.get().queue(name);
+        if (existing == null) {
+            QueueSpec named = new QueueSpec(
+                    name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments(), spec.role());
+            if (published.get().clashOf(named) instanceof String clash) {
+                response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
+                return;
+            }
+            QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
+            QueueOptions effective = options.withArguments(named, stored.arguments(), options.redelivery(), false);
+            if (!refuse(host.partition().checkNewQueue(session, stored, ownership, effective, bound), response)) {
+                host.deadLetterQueues.createFor(named);
+                create(session, stored, ownership, effective, bound, response);
+            }
+            return;
+        }
+        if (refuse(host.partition().checkDeclaration(session, Kind.QUEUE, name, false), response)) {
+            return;
+        }
+        Queue queue = existing.queue();
+        if (queue.isLockedFor(session) || queue.options().exclusive() != options.exclusive()) {
+            response.failed(home.loop, new BrokerError.Locked(name, host.name()));
+            return;
+        }
+        BrokerError mismatch = QueueRedeclarationCheck.mismatch(queue.spec(), spec, host.name());
+        if (mismatch != null) {
+            response.failed(home.loop, mismatch);
+            return;
+        }
+        if (bound != null) {
+            bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, Callback.then(
+                    () -> respondWithExisting(session, spec, ownership, options, bound, existing, response),
+                    error -> response.failed(home.loop, error))));
+        } else {
+            respondWithExisting(session, spec, ownership, options, null, existing, response);
+        }
+    }
+
+    private void respondWithExisting(
+            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
+            @Nullable InitialBinding bound, QueueProxy existing, CrossLoopCallback<QueueStatus> response) {
+        Queue queue = existing.queue();
+        existing.run(home.loop, () -> {
+            if (queue.isRemoved()) {
+                // The removal reaches the topology's loop before this retry, so the name will be free.
+                queue.loop().send(home.loop, () -> declareQueue(session, spec, ownership, options, bound, response));
+            } else {
+                queue.markUsed();
+                QueueStatus status = queue.status();
+                existing.whenDurable(() -> response.done(queue.loop(), status));
+            }
+        });
+    }
+
+    private void create(
+            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
+            @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+        boolean owned = options.exclusive() || options.deletedWithConnection();
+        boolean durable = options.durable() && !owned;
+        if (durable && !chargeReserve(session, () -> TopologyRecord.QueueDeclared
+                .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
+            return;
+        }
+        boolean counted = spec.role() != QueueRole.HISTORY;
+        if (counted && !host.usage().queues().tryAcquire()) {
+            long limit = host.usage().queues().limit();
+            home.metrics.limitExceeded(
+                    "queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
+                            + " queues, declared by " + session);
+            response.failed(home.loop, new BrokerError.LimitReached("queues", host.name(), host.name(), limit));
+            return;
+        }
+        UserPrincipal user = session.principal();
+        long userLimit = user.usage().queues().limit();
+        if (!host.queuesByUser().tryAcquire(user.id(), userLimit)) {
+            host.usage().queues().release(1);
+            home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
+                    + userLimit + " queues for '" + user.name() + "', declared by " + session);
+            response.failed(home.loop, new BrokerError.LimitReached("queues", user.name(), host.name(), userLimit));
+            return;
+        }
+        long bytes = TopologyBudget.bytesOf(spec, options)
+                + (bound == null
+                        ? 0
+                        : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
+        if (!checkCapacity(session, bytes, spec.name(), response)) {
+            releaseQuotas(spec, user.id());
+            return;
+        }
+        LoopContext context = owned ? session.context() : nextContext();
+        long id = host.newQueueId();
+        CapacityAccount account = host.newAccount(spec, context.loop);
+        Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account,
+                holderOf(user.id(), spec)),
+                host.queueHost(context.loop.index()));
+        queue.configure(host.settings());
+        QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
+        TopologyRecord record = null;
+        if (durable) {
+            record = declared(proxy);
+            // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
+            if (!home.journal().tryAppend(record)) {
+                releaseQuotas(spec, user.id());
+                if (home.journal().state().isFinal()) {
+                    response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
+                    return;
+                }
+                host.postpone(() -> declareQueue(session, spec, ownership, options, bound, response));
+                return;
+            }
+        }
+        budget.charge(new Named(Kind.QUEUE, spec.name()), session.holder(), TopologyBudget.bytesOf(spec, options));
+        publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
+        home.counters.add(Counter.QUEUES, counted ? 1 : 0);
+        proxy.run(home.loop, proxy::open);
+        host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
+        host.slowConsumerSettings().added(proxy);
+        if (owned) {
+            home.loop.send(session.context().loop, () -> session.addOwnedQueue(proxy));
+        }
+        if (bound != null) {
+            Binding initial = BindingFactory.of(bound.binding(spec.name()));
+            budget.charge(initial, session.holder(), TopologyBudget.bytesOf(initial, published.get()));
+            publishBinding(requireApplied(published.get().bind(initial), initial), initial);
+        }
+        if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
+            bindUnlimited(binding);
+        }
+        respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
+    }
+
+    private void releaseQuotas(QueueSpec queue, @Nullable String user) {
+        host.usage().queues().release(queue.role() == QueueRole.HISTORY ? 0 : 1);
+        if (user != null) {
+            host.queuesByUser().release(user);
+        }
+    }
+
+    /** Adds a binding that a rule requires, even beyond the memory limit. A queue has at most one. */
+    void bindUnlimited(Binding binding) {
+        if (published.get().bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            budget.restore(binding, budget.userOf(new Named(Kind.QUEUE, binding.destination())),
+                    TopologyBudget.bytesOf(binding, published.get()));
+            publishBinding(applied, binding);
+        }
+    }
+
+    /** Publishes a new binding whose memory has been charged. */
+    private void publishBinding(RoutingTableUpdateResult.Applied<QueueProxy> applied, Binding binding) {
+        home.counters.increment(Counter.BINDINGS);
+        publish(applied,
+                isDurable(published.get(), binding)
+                        ? Bound.of(host.name(), binding.toSpec(), budget.userOf(binding))
+                        : null);
+        host.onBound(binding);
+    }
+
+    private static RoutingTableUpdateResult.Applied<QueueProxy> requireApplied(
+            RoutingTableUpdateResult<QueueProxy> outcome, Object added) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            return applied;
+        }
+        throw new IllegalStateException("routing table did not add the new " + added + ": " + outcome);
+    }
+
+    TopologyRecord declared(QueueProxy proxy) {
+        return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
+                proxy.ownership());
+    }
+
+    private Holder holderOf(@Nullable String user, QueueSpec queue) {
+        return host.holder().user(user == null ? "" : user).address(queue.name());
+    }
+
+    private LoopContext nextContext() {
+        LoopContext context = contexts[nextLoop];
+        nextLoop = (nextLoop + 1) % contexts.length;
+        return context;
+    }
+
+    QueueProxy recreate(RecoveredQueue each) {
+        LoopContext context = nextContext();
+        QueueOptions options = each.optionsWith(host.filters());
+        CapacityAccount account = host.newAccount(each.spec(), context.loop);
+        Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account,
+                holderOf(each.declaredBy(), each.spec())),
+                host.queueHost(context.loop.index()));
+        queue.configure(host.settings());
+        return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));
+    }
+
+    /** Removes a deleted queue from the table, unless a new queue already has its name. */
+    void queueRemoved(Queue queue) {
+        QueueProxy listed = published.get().queue(queue.name());
+        if (listed != null && listed.queue() == queue) {
+            host.slowConsumerSettings().removed(listed);
+            budget.release(new Named(Kind.QUEUE, queue.name()));
+            releaseQuotas(listed.spec(), listed.declaredBy());
+            if (published.get()
+                    .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                publish(applied, null);
+            }
+            host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
+            if (queue.owner() instanceof QueueOwner owner) {
+                home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
+            }
+            host.ruleApplier().onQueueRemoved(queue.name());
+            if (host.isDeadLetterAddress(queue.name())) {
+                // Without its target, a dead letter would be held indefinitely.
+                home.loop.execute(host.deadLetterQueues::createAll);
+            }
+        }
+    }
+}

@@ -1,0 +1,672 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.auth.ResourceQuotas;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.ConcurrentCounter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.PerNameCounter;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.feature.history.HistoryRecorder;
+import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.flow.credit.CreditRegistry;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.capacity.AddressRateLimits;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.PublishRateLimit;
+import io.sluicemq.broker.resource.capacity.TopicAccountRegistry;
+import io.sluicemq.broker.resource.disk.TenantDiskAllowance;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MessageHeaderSupplier;
+import io.sluicemq.broker.routing.RoutingRules;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.VirtualHostPolicies;
+import io.sluicemq.broker.settings.config.BrokerConfig;
+import io.sluicemq.broker.transaction.XaBranchRegistry;
+import io.vavr.collection.HashMap;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};
+ * {@link TopologyWriter} is the only writer.
+ */
+public final class VirtualHost implements RoutingView {
+
+    private final Holder holder;
+
+    private final String name;
+    private final String nodeId;
+    private final HostPlacement placement;
+    private final ReplyRoutes replyRoutes;
+    private final XaBranchRegistry xa;
+    private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
+    private final TopologyWriter topology;
+    private final ResourceQuotas usage = new ResourceQuotas();
+    private final PerNameCounter queuesByUser;
+    private final ClientIdRegistry clientIds = new ClientIdRegistry();
+    private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
+    private final ClientSessionRegistry clientSessions = new ClientSessionRegistry(this);
+    private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
+    final TopologyEvents events = new TopologyEvents(this);
+    /** The consumers of all subscriptions of each topic. */
+    final PerNameCounter topicConsumers = new PerNameCounter();
+    public final HistoryStreams histories = new HistoryStreams(this);
+    private final LoopContext home;
+    private final LoopQueueHost[] queueHosts;
+    public final TenantDiskAllowance diskAllowance = new TenantDiskAllowance(this::account);
+    private final LoopContext[] contexts;
+    private final CreditRegistry[] credits;
+    private final ConcurrentCounter routeWatchers = new ConcurrentCounter();
+    private boolean routeUpdateScheduled;
+    private final BrokerConfig config;
+    /** Topology changes waiting for journal capacity, in order. */
+    private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
+    private boolean journalFull;
+    private final ConcurrentCounter queueIds;
+    private final PartitionRules partition = new PartitionRules(this);
+    private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
+    private final SnapshotRef<@Nullable CapacityAccount> account;
+
+    /** The parent of the deferral queues of a limited host. */
+    private final CapacityAccount deferredAccount;
+    private final SnapshotRef<AddressSettings> settings;
+    private final SlowConsumerSettingsUpdater slowConsumerSettings;
+    /** A persistent map, so that declaring an exchange does not copy the others. */
+    private final SnapshotRef<HashMap<String, CapacityAccount>> exchangeAccounts = new SnapshotRef<>(HashMap.empty());
+    /** Deleted exchanges whose accounts were still in use. */
+    private final Set<String> deletedExchanges = new HashSet<>();
+
+    private final TopicAccountRegistry topicAccounts;
+    private final AddressRateLimits addressRates;
+    private final PublishRateLimit publishRate;
+    private final MulticastRecount recount;
+    final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
+    private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
+    private final SnapshotRef<RoutingRules> rules;
+
+    /**
+     * @param queueIds the next queue ID, shared by all virtual hosts
+     * @param queuesByUser queue counts by user name, shared by all virtual hosts
+     */
+    public VirtualHost(
+            TopologyRecord.HostPlaced placed, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits,
+            BrokerConfig config,
+            ConcurrentCounter queueIds, PerNameCounter queuesByUser) {
+        this.queuesByUser = queuesByUser;
+        this.name = placed.host();
+        this.holder = Holder.virtualHost(name);
+        this.placement = new HostPlacement(this, contexts, placed);
+        this.nodeId = HostPlacement.publicId(placed.secret()) + ":" + name;
+        this.replyRoutes = new ReplyRoutes(this);
+        this.home = home;
+        topologyListeners.add(events);
+        topologyListeners.add(histories);
+        this.xa = new XaBranchRegistry(name, home, contexts, share(Resource.XA_MEMORY), queueIds::getAndIncrement);
+        this.config = config;
+        this.queueIds = queueIds;
+        this.contexts = contexts;
+        this.credits = credits;
+        this.queueHosts = new LoopQueueHost[contexts.length];
+        for (int i = 0; i < contexts.length; i++) {
+            queueHosts[i] = new LoopQueueHost(this, contexts[i]);
+        }
+        AddressLimits ownLimits = config.virtualHostLimits().get(name);
+        this.account = new SnapshotRef<@Nullable CapacityAccount>(
+                ownLimits == null
+                        ? null
+                        : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, ownLimits));
+        this.deferredAccount = newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                DeferralQueue.totalLimits(ownLimits == null ? AddressLimits.UNLIMITED : ownLimits));
+        this.settings = new SnapshotRef<>(config.addressSettings());
+        this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
+        table.publish(withPolicies(table.get()));
+        this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
+                (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop, limits));
+        this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop);
+        this.publishRate = new PublishRateLimit("virtual host '" + name + "'", usage.publishRate());
+        this.recount = new MulticastRecount(this, home.loop);
+        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
+        this.topology =
+                new TopologyWriter(this, home, contexts, table, new TopologyBudget(share(Resource.TOPOLOGY_MEMORY)));
+        table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    public LoopContext home() {
+        return home;
+    }
+
+    /** Whether deletion has begun, after which the host accepts no sessions or definitions. */
+    public boolean isDeleted() {
+        return deleted.get();
+    }
+
+    void markDeleted() {
+        deleted.publish(true);
+        resumeChanges(); // they now fail without waiting for the journal
+    }
+
+    BrokerError notFound() {
+        return new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name);
+    }
+
+    public HostPlacement placement() {
+        return placement;
+    }
+
+    /** Returns this virtual host's share of a part of the heap. May be called from any thread. */
+    public Share share(Resource resource) {
+        return home.memory.budget().of(resource).share(holder);
+    }
+
+    /** The parent of all holders of resources in this virtual host. */
+    public Holder holder() {
+        return holder;
+    }
+
+    /** Returns the number of queues without the streams of histories. May be called from any thread. */
+    public int queueCount() {
+        return Math.max(0, table().queueCount() - 2 * histories.catalog().all().size());
+    }
+
+    public ResourceQuotas usage() {
+        return usage;
+    }
+
+    public PublishRateLimit publishRate() {
+        return publishRate;
+    }
+
+    public AddressRateLimits addressRates() {
+        return addressRates;
+    }
+
+    PerNameCounter queuesByUser() {
+        return queuesByUser;
+    }
+
+    /** Identifies this virtual host to linked brokers. */
+    public String nodeId() {
+        return nodeId;
+    }
+
+    public PartitionRules partition() {
+        return partition;
+    }
+
+    public XaBranchRegistry xa() {
+        return xa;
+    }
+
+    public ReplyRoutes replyRoutes() {
+        return replyRoutes;
+    }
+
+    public ClientSessionRegistry clientSessions() {
+        return clientSessions;
+    }
+
+    /** May be called from any loop. */
+    public boolean hasDeferredMessages() {
+        return deferredAccount.usedMessages() > 0;
+    }
+
+    public StreamMarkRegistry streamMarks() {
+        return streamMarks;
+    }
+
+    /** Returns the mutable set of listeners. Call on the topology's loop. */
+    public Set<TopologyListener> topologyListeners() {
+        return topologyListeners;
+    }
+
+    // ---- client IDs
+
+    /** May fail with {@link BrokerError.IdentityInUse}. */
+    public void acquireClientId(Loop here, String clientId, boolean exclusive,
+            CrossLoopCallback<@Nullable Void> response) {
+        here.send(home.loop, () -> response.complete(
+                home.loop,
+                clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
+                null));
+    }
+
+    public void releaseClientId(Loop here, String clientId, CrossLoopCallback<@Nullable Void> response) {
+        here.send(home.loop, () -> {
+            clientIds.release(clientId);
+            response.done(home.loop, null);
+        });
+    }
+
+    // ---- accounts
+
+    /** The parent of all queue accounts, or null if the host is unlimited. */
+    public @Nullable CapacityAccount account() {
+        return account.get();
+    }
+
+    /** Creates the account unless queues exist without it, and returns whether it exists. Call on the home loop. */
+    public boolean ensureAccount() {
+        if (account() == null && table.get().queues().stream().noneMatch(QueueProxy::isRoutable)) {
+            account.publish(
+                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                            AddressLimits.UNLIMITED));
+        }
+        return account() != null;
+    }
+
+    /** Changes the limits of a host that has an account. Call on the home loop. */
+    public void sizeLimits(AddressLimits limits) {
+        requireNonNull(account()).limits(limits);
+        deferredAccount.limits(DeferralQueue.totalLimits(limits));
+    }
+
+    CapacityAccount newAccount(QueueSpec queue, Loop loop) {
+        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT)
+                ? account()
+                : queue.role() == QueueRole.DEFERRAL ? deferredAccount : null;
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
+                settings.get().limitsOf(queue));
+    }
+
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, @Nullable QueueRole role, String address,
+            @Nullable CapacityAccount parent, Loop loop, AddressLimits limits) {
+        CapacityAccount created = new CapacityAccount(kind, role, address, name, parent, loop, limits);
+        created.gate().onRecall(() -> {
+            for (LoopContext context : contexts) {
+                loop.send(context.loop, credits[context.loop.index()].recallTask(created));
+            }
+        });
+        created.gate().setListener(contexts[loop.index()].gateListener);
+        if (kind.isMulticast()) {
+            created.ring().chargeMemoryTo(home.memory::adjustLater);
+        }
+        return created;
+    }
+
+    SlowConsumerSettingsUpdater slowConsumerSettings() {
+        return slowConsumerSettings;
+    }
+
+    /** Updates the settings that depend on bindings. Call on the topology's loop, after publishing the table. */
+    void onBound(Binding binding) {
+        slowConsumerSettings.bound(binding, table.get());
+        events.onBound(binding);
+    }
+
+    /** Like {@link #onBound}, for removed bindings. */
+    void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
+        slowConsumerSettings.unbound(bindings, before, table.get());
+        bindings.forEach(binding -> events.onAddressChanged(binding.routingKey(), before));
+    }
+
+    /** Charges imported messages to their topics and exchanges. May be called from any thread. */
+    public CompletableFuture<Void> recountImported() {
+        if (!mayLimitMulticastAddresses()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        home.loop.execute(() -> recount.start(false, () -> done.complete(null)));
+        return done;
+    }
+
+    MulticastRecount recount() {
+        return recount;
+    }
+
+    // ---- credit
+
+    /** Counts credit reservations and queues that hold dead letters. Call from any loop, before a route lookup. */
+    public void addRouteWatchers(int delta) {
+        routeWatchers.add(delta);
+    }
+
+    /** Makes the route watchers follow the new routing table. Call on the topology's loop. */
+    void routesChanged() {
+        topologyListeners.forEach(TopologyListener::onRoutesChanged);
+        if (routeWatchers.sum() > 0 && !routeUpdateScheduled) {
+            routeUpdateScheduled = true;
+            home.loop.atIterationEnd(() -> {
+                routeUpdateScheduled = false;
+                for (LoopContext context : contexts) {
+                    home.loop.send(context.loop, () -> credits[context.loop.index()].routesChanged(this));
+                }
+                retryDeadLetters(home.loop);
+            });
+        }
+    }
+
+    private void retryDeadLetters(Loop here) {
+        if (routeWatchers.sum() > 0) {
+            for (LoopContext context : contexts) {
+                here.send(context.loop, queueHosts[context.loop.index()]::retryDeadLetters);
+            }
+        }
+    }
+
+    @Override
+    public boolean mayLimitMulticastAddresses() {
+        return settings.get().mayLimitMulticastAddresses();
+    }
+
+    @Override
+    public @Nullable CapacityAccount multicastAccount(String exchange, String routingKey) {
+        boolean byKey = exchange.isEmpty()
+                ? table.get().hasAnycastMembers(routingKey)
+                : exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+        CapacityAccount topic = byKey ? topicAccounts.accountOf(routingKey) : null;
+        return topic != null ? topic : exchangeAccount(exchange);
+    }
+
+    /** The accounts of exchanges and topics. */
+    public List<CapacityAccount> multicastAccounts() {
+        List<CapacityAccount> all = new ArrayList<>(exchangeAccounts().values());
+        all.addAll(topicAccounts.accounts());
+        return all;
+    }
+
+    /** The accounts that several queues share: those of the exchanges and topics, and that of the virtual host. */
+    public List<CapacityAccount> sharedAccounts() {
+        return Stream.concat(multicastAccounts().stream(), Stream.ofNullable(account())).toList();
+    }
+
+    /** Returns the exchange's account, or null if it is unlimited. */
+    public @Nullable CapacityAccount exchangeAccount(String exchange) {
+        HashMap<String, CapacityAccount> accounts = exchangeAccounts.get();
+        CapacityAccount found = accounts.isEmpty() ? null : accounts.getOrElse(exchange, null);
+        return found == null || !found.limits().hasLimit() ? null : found;
+    }
+
+    public Map<String, CapacityAccount> exchangeAccounts() {
+        return exchangeAccounts.get().toJavaMap();
+    }
+
+    /** The names of the queues that subscribe to the topic or are bound directly to the exchange. */
+    public Set<String> boundQueues(CapacityAccount address) {
+        RoutingTable<QueueProxy> routes = table.get();
+        Set<String> names = new HashSet<>();
+        if (address.kind() == CapacityAccount.Kind.TOPIC) {
+            TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();
+            Exchange<QueueProxy> topics = requireNonNull(routes.exchange(AddressOperations.TOPIC_EXCHANGE));
+            routes.route(topics, address.name(), MessageHeaderSupplier.NONE, targets);
+            for (int i = 0; i < targets.size(); i++) {
+                names.add(targets.get(i).queue().name());
+            }
+            if (routes.hasAnycastMembers(address.name())) {
+                requireNonNull(routes.address(address.name())).anycastQueues()
+                        .forEach(queue -> names.add(queue.queue().name()));
+            }
+            return names;
+        }
+        Exchange<QueueProxy> found = routes.exchange(address.name());
+        if (found != null) {
+            for (Binding binding : found.bindings()) {
+                if (binding.kind() == Binding.Kind.QUEUE) {
+                    names.add(binding.destination());
+                }
+            }
+        }
+        return names;
+    }
+
+    /** Creates or updates the account from the address settings. Call on the topology's loop. */
+    void updateExchangeAccount(String exchange) {
+        if (exchange.isEmpty()) {
+            return; // the default exchange's addresses are the queues
+        }
+        AddressLimits limits = settings.get().exchangeLimitsOf(exchange);
+        CapacityAccount existing = exchangeAccounts.get().getOrElse(exchange, null);
+        if (existing != null) {
+            existing.limits(limits);
+        } else if (limits.hasLimit()) {
+            CapacityAccount created =
+                    newAccount(CapacityAccount.Kind.EXCHANGE, null, exchange, null, home.loop, limits);
+            exchangeAccounts.publish(exchangeAccounts.get().put(exchange, created));
+        }
+    }
+
+    /** Drops the unused accounts of deleted exchanges; the rest wait for a later call. Call on the topology's loop. */
+    void pruneExchangeAccounts(List<Exchange<QueueProxy>> deleted) {
+        deleted.forEach(exchange -> deletedExchanges.add(exchange.name()));
+        deletedExchanges.removeIf(exchange -> {
+            CapacityAccount left = exchangeAccounts.get().getOrElse(exchange, null);
+            if (left == null || table.get().exchange(exchange) != null) {
+                return true;
+            }
+            boolean unused = left.usedMessages() == 0 && !left.hasWaiters();
+            if (unused) {
+                exchangeAccounts.publish(exchangeAccounts.get().remove(exchange));
+            }
+            return unused;
+        });
+    }
+
+    public AddressSettings settings() {
+        return settings.get();
+    }
+
+    public VirtualHostPolicies policies() {
+        return settings.get().policiesOf(name);
+    }
+
+    /** Returns the table with the alternate exchanges of the current policies. */
+    RoutingTable<QueueProxy> withPolicies(RoutingTable<QueueProxy> routes) {
+        RoutingTable<QueueProxy> next = routes;
+        for (Exchange<QueueProxy> exchange : routes.exchanges()) {
+            next = next.withDefaultAlternate(exchange.name(), policies().alternateOf(exchange.name()));
+        }
+        return next;
+    }
+
+    /** Starts the recovered queues once their dead-letter queues exist. Call on the start-up thread. */
+    public void start(List<QueueProxy> recovered) {
+        histories.restore(recovered);
+        applyRoutingRules();
+        if (deadLetterQueues.isAnyMissing()) {
+            home.loop.execute(() -> {
+                deadLetterQueues.createAll();
+                recovered.forEach(queue -> queue.run(home.loop, queue.queue()::start));
+            });
+        } else {
+            recovered.forEach(queue -> queue.home().loop.execute(queue.queue()::start));
+        }
+        if (multicastAccounts().stream().anyMatch(each -> each.limits().isRing())) {
+            home.loop.execute(() -> recount.start(true, () -> {}));
+        }
+    }
+
+    /** Whether the address is configured as a dead-letter or expiry address. May be called on any loop. */
+    public boolean isDeadLetterAddress(String address) {
+        return settings.get().isDeadLetterOrExpiryAddress(address);
+    }
+
+    /** Whether the broker would make this very declaration for a dead-letter or expiry address. */
+    public boolean isDeadLetterQueue(QueueSpec queue) {
+        return isDeadLetterAddress(queue.name()) && queue.equals(DeadLetterQueueCreator.spec(queue.name()));
+    }
+
+    /**
+     * Applies new settings to existing addresses and their blocked producers. Call on the topology's loop.
+     *
+     * @param applied one future per loop, completed when that loop's queues are updated
+     */
+    public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
+        AddressSettings before = settings.get();
+        settings.publish(next);
+        histories.apply();
+        if (!before.routing().equals(next.routing())) {
+            rules.publish(next.routing().in(name));
+            ruleApplier.apply();
+            routesChanged();
+        }
+        if (before.rules().equals(next.rules()) && before.topics().equals(next.topics())
+                && before.policiesOf(name).equals(policies())) {
+            applied.forEach(each -> each.complete(null)); // only other tenants' policies have changed
+            return;
+        }
+        if (!before.policiesOf(name).equals(policies())) {
+            table.publish(withPolicies(table.get()));
+            routesChanged();
+        }
+        topicAccounts.settings(next);
+        addressRates.settings(next);
+        table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
+        exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
+        slowConsumerSettings.settings(next, table.get());
+        if (deadLetterQueues.isAnyMissing()) {
+            deadLetterQueues.createAll();
+        }
+        for (QueueProxy proxy : table.get().queues()) {
+            Queue queue = proxy.queue();
+            AddressLimits limits = next.limitsOf(queue.spec());
+            proxy.run(home.loop, () -> {
+                queue.reconfigure(next);
+                queue.limits(limits);
+            });
+        }
+        retryDeadLetters(home.loop);
+        Runnable complete = () -> {
+            for (LoopContext context : contexts) {
+                home.loop.send(context.loop, () -> applied.get(context.loop.index()).complete(null));
+            }
+        };
+        if (next.mayLimitMulticastAddresses() && !next.limitsSameAddressesAs(before)) {
+            recount.start(false, complete);
+        } else {
+            complete.run();
+        }
+    }
+
+    /** Returns a queue id that has never been used. Call on the topology's loop. */
+    long newQueueId() {
+        return queueIds.getAndIncrement();
+    }
+
+    /** An upper bound of the queue ids used. Call on the topology's loop. */
+    public long highestQueueId() {
+        return queueIds.sum();
+    }
+
+    public BrokerConfig config() {
+        return config;
+    }
+
+    /** The selector parser, or null if selectors are unsupported. */
+    public @Nullable Function<String, @Nullable MessageFilter> filters() {
+        return config.filters();
+    }
+
+    public TopologyWriter topology() {
+        return topology;
+    }
+
+    public TopologyPersistence persistence() {
+        return new TopologyPersistence(this, table);
+    }
+
+    @Override
+    public RoutingTable<QueueProxy> table() {
+        return table.get();
+    }
+
+    @Override
+    public RoutingRules rules() {
+        return rules.get();
+    }
+
+    /** Creates what the routing rules and histories need, before any later change. Call once, from any thread. */
+    public void applyRoutingRules() {
+        home.loop.execute(() -> {
+            ruleApplier.apply();
+            histories.apply();
+        });
+    }
+
+    RoutingRuleApplier ruleApplier() {
+        return ruleApplier;
+    }
+
+    @Override
+    public HistoryRecorder history(LoopContext here) {
+        return queueHosts[here.loop.index()].history;
+    }
+
+    public LoopQueueHost queueHost(int loopIndex) {
+        return queueHosts[loopIndex];
+    }
+
+    /** Runs {@code task} on the topology's loop, after any postponed changes. */
+    public void change(Loop here, Consumer<TopologyWriter> task) {
+        here.send(home.loop, () -> {
+            if (postponed.isEmpty()) {
+                task.accept(topology);
+            } else {
+                postponed.addLast(() -> task.accept(topology));
+            }
+        });
+    }
+
+    /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */
+    void postpone(Runnable task) {
+        postponed.addFirst(task);
+        journalFull = true;
+    }
+
+    /** Retries the postponed changes. Call on the topology's loop. */
+    void resumeChanges() {
+        journalFull = false;
+        while (!postponed.isEmpty() && !journalFull) {
+            postponed.pollFirst().run();
+        }
+    }
+
+    /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */
+    public <T extends @Nullable Object> void respondAfterRemoval(Loop here, CrossLoopCallback<T> response, T result) {
+        here.send(home.loop, () -> response.done(home.loop, result));
+    }
+
+    public BrokerError noQueue(String queue) {
+        return new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue, name);
+    }
+
+    public BrokerError noExchange(String exchange) {
+        return new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, name);
+    }
+
+    /** Generates an unguessable name. */
+    public String newName() {
+        return config.names().get() + replyRoutes.ownSuffix();
+    }
+}

@@ -1,0 +1,94 @@
+package io.sluicemq.broker.host;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.routing.Binding;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * Empties a virtual host, a batch per iteration, using the ordinary journal records. After a crash the host therefore
+ * recovers with whatever had not been removed yet. Owned by the host's home loop.
+ */
+@LoopOwned
+public final class VirtualHostDeletion {
+    private static final int BATCH_SIZE = 64;
+
+    private final VirtualHost host;
+    private final List<LoopContext> contexts;
+    private final Loop home;
+
+    private VirtualHostDeletion(VirtualHost host, List<LoopContext> contexts) {
+        this.host = host;
+        this.contexts = contexts;
+        this.home = host.home().loop;
+    }
+
+    /**
+     * Completes when the removals are durable. May be called from any thread.
+     *
+     * @param closeSessions asks the sessions of deleted hosts to close
+     */
+    public static CompletableFuture<Void> run(
+            VirtualHost host, List<LoopContext> contexts, Supplier<CompletableFuture<Void>> closeSessions) {
+        VirtualHostDeletion deletion = new VirtualHostDeletion(host, contexts);
+        return deletion.forEach(() -> List.of(host), VirtualHost::markDeleted)
+                .thenCompose(_ -> closeSessions.get())
+                .thenCompose(_ -> host.placement().beginDeletion())
+                .thenCompose(_ -> deletion.removeAll());
+    }
+
+    private CompletableFuture<Void> removeAll() {
+        TopologyWriter topology = host.topology();
+        return forEach(() -> host.table().queues(), proxy -> proxy.run(home, proxy.queue()::remove))
+                .thenCompose(_ -> host.xa().clear())
+                .thenCompose(_ -> forEach(host.clientSessions()::all, host.clientSessions()::end))
+                .thenCompose(_ -> awaitDurable())
+                .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
+                .thenCompose(_ -> forEach(() -> host.table().exchanges(),
+                        each -> topology.publishRemoval(host.table().deleteExchange(each.name(), false))))
+                .thenCompose(_ -> forEach(() -> host.table().addresses(), topology.addresses()::remove))
+                .thenCompose(
+                        _ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
+                .thenCompose(_ -> forEach(() -> contexts,
+                        context -> context.loop.execute(host.queueHost(context.loop.index())::close)))
+                .thenCompose(_ -> awaitDurable());
+    }
+
+    private List<Binding> bindings() {
+        List<Binding> all = new ArrayList<>();
+        host.table().exchanges().forEach(exchange -> exchange.bindings().forEach(all::add));
+        return all;
+    }
+
+    private <T> CompletableFuture<?> forEach(Supplier<Collection<T>> items, Consumer<T> action) {
+        return BatchedLoopQuery.queryAll(home, items, BATCH_SIZE, item -> {
+            action.accept(item);
+            return null;
+        });
+    }
+
+    /** Follows the tasks that the home loop has sent to each loop, and their responses. */
+    private CompletableFuture<Void> awaitDurable() {
+        return CompletableFuture.allOf(
+                contexts.stream().map(context -> awaitDurable(home, context)).toArray(CompletableFuture<?>[]::new));
+    }
+
+    static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        home.execute(() -> home.send(context.loop, () -> context.whenDurable(() -> {
+            if (context.journal().state().isFinal()) {
+                done.completeExceptionally(new IllegalStateException(context.journal().state().reason()));
+            } else {
+                context.loop.send(home, () -> done.complete(null));
+            }
+        })));
+        return done;
+    }
+}

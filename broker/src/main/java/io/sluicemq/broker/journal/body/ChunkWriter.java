@@ -1,0 +1,288 @@
+package io.sluicemq.broker.journal.body;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.BodyWriter;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.HeapBody;
+import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.resource.disk.ConnectionDiskState;
+import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.store.ChunkIndex;
+import io.sluicemq.store.ChunkSequence;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** Appends a body to the journal as it arrives. */
+@LoopOwned
+final class ChunkWriter implements BodyWriter {
+
+    /** Smaller pieces are collected, because each chunk costs a record, an index entry and a read. */
+    private static final int MIN_CHUNK_BYTES = 16 << 10;
+
+    private final ByteBuffer none = ByteBuffer.allocate(0);
+    private final BrokerJournal journal;
+    /** Null for the broker's own writers. */
+    final InputBudget.@Nullable Account input;
+    final @Nullable ConnectionDiskState disk;
+    private final int maxChunkBytes;
+    private final Runnable resumeLater;
+    private @Nullable ChunkSequence sequence;
+    /** The bytes between position and limit are not yet in the journal. */
+    private ByteBuffer buffer = none;
+    private boolean waiting;
+
+    private final LoopBodyStore store;
+    final Listener listener;
+    /** Whether the writer fails instead of waiting while the journal is full. */
+    boolean temporary;
+    /** Whether the last write ended because the writer {@link #isLimited}. */
+    boolean stoppedAtLimit;
+
+    private byte[] prefix = {};
+    private int length;
+    private boolean ended;
+    /** Whether the caller expects no more events from the listener. */
+    private boolean detached;
+    private @Nullable BrokerError failure;
+    private @Nullable Callback<ChunkedBody> finishing;
+
+    ChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal, InputBudget.@Nullable Account input,
+            @Nullable ConnectionDiskState disk) {
+        this.disk = disk;
+        this.journal = journal;
+        this.input = input;
+        this.maxChunkBytes = journal.maxChunkBytes();
+        this.store = store;
+        this.listener = listener;
+        this.resumeLater = () -> store.loop.execute(() -> store.resumeUnlessLimited(this));
+    }
+
+    /** Returns the reason why the body cannot grow to this length, or null. */
+    private @Nullable String refusal(long bytes) {
+        if (bytes > BodyStore.MAX_BYTES) {
+            return "it exceeds " + BodyStore.MAX_BYTES + " bytes";
+        }
+        return journal.state().isFinal() ? journal.state().reason() : null;
+    }
+
+    @Override
+    public boolean write(ByteBuffer piece) {
+        if (ended || detached) {
+            return false;
+        }
+        long bytes = (long) length + piece.remaining();
+        String refusal = refusal(bytes);
+        if (refusal != null) {
+            fail(new BrokerError.Unavailable("cannot store the message body: " + refusal));
+            return false;
+        }
+        if (length < BodyStore.PREFIX_BYTES) {
+            prefix = Arrays.copyOf(prefix, (int) Math.min(bytes, BodyStore.PREFIX_BYTES));
+            piece.get(piece.position(), prefix, length, prefix.length - length);
+        }
+        length = (int) bytes;
+        store.onPartialBytes(this, piece.remaining());
+        if (disk != null && disk.checkUnfinished(length) instanceof BrokerError error) {
+            fail(error);
+            return false;
+        }
+        return append(piece.duplicate());
+    }
+
+    @Override
+    public int length() {
+        return length;
+    }
+
+    @Override
+    public byte[] prefix() {
+        return prefix;
+    }
+
+    private boolean isFinishing() {
+        return finishing != null;
+    }
+
+    boolean hasEnded() {
+        return ended;
+    }
+
+    @Override
+    public void finish(Callback<ChunkedBody> callback) {
+        detached = true;
+        if (failure != null) {
+            callback.onFailure(failure);
+        } else if (!ended) {
+            finishing = callback;
+            onResumed();
+        }
+    }
+
+    void onResumed() {
+        Callback<ChunkedBody> callback = finishing;
+        if (callback == null) {
+            if (!detached && !ended) {
+                listener.onWritable();
+            }
+        } else if (complete() instanceof ChunkedBody body) {
+            finishing = null;
+            end();
+            callback.onSuccess(body);
+        }
+    }
+
+    void fail(BrokerError error) {
+        if (ended) {
+            return;
+        }
+        failure = error;
+        discardOnce();
+        store.loop.execute(() -> {
+            Callback<ChunkedBody> callback = finishing;
+            finishing = null;
+            if (callback != null) {
+                callback.onFailure(error);
+            } else if (!detached) {
+                listener.onFailed(error);
+            }
+        });
+    }
+
+    @Override
+    public void abort() {
+        detached = true;
+        finishing = null;
+        discardOnce();
+    }
+
+    private void discardOnce() {
+        if (!ended) {
+            store.counters.increment(Counter.DISCARDED_BODIES);
+            end();
+            discard();
+        }
+    }
+
+    private void end() {
+        ended = true;
+        if (disk != null) {
+            disk.cancelWait(resumeLater);
+        }
+        store.onEnded(this);
+    }
+
+    /** Consumes a piece; returns false if the caller must wait for {@link #onResumed}. */
+    private boolean append(ByteBuffer piece) {
+        int bytes = piece.remaining();
+        boolean written = appendChunks(piece, Math.min(MIN_CHUNK_BYTES, maxChunkBytes));
+        addToBuffer(piece);
+        if (!written || store.mustWait(this, bytes)) {
+            await();
+        }
+        return !waiting;
+    }
+
+    /** Whether its connection has reached its share of the disk, or of its virtual host's allowance. */
+    boolean isLimited() {
+        return disk != null && (disk.isLimited() || disk.awaitsBlockedPublishes(resumeLater));
+    }
+
+    String virtualHost() {
+        return input == null ? "" : input.virtualHost();
+    }
+
+    private void await() {
+        waiting = true;
+        store.await(this);
+    }
+
+    /** Writes the buffer and then the piece until fewer than {@code minBytes} remain; returns false without capacity. */
+    private boolean appendChunks(ByteBuffer piece, int minBytes) {
+        int chunks = 0;
+        int bytes = 0;
+        boolean isNew = sequence == null;
+        stoppedAtLimit = isLimited();
+        while ((long) buffer.remaining() + piece.remaining() >= minBytes && !stoppedAtLimit) {
+            int first = Math.min(buffer.remaining(), maxChunkBytes);
+            int second = Math.min(piece.remaining(), maxChunkBytes - first);
+            ChunkSequence appended = journal.appendChunk(
+                    sequence, buffer.slice(buffer.position(), first), piece.slice(piece.position(), second));
+            if (appended == null) {
+                break;
+            }
+            sequence = appended;
+            buffer.position(buffer.position() + first);
+            piece.position(piece.position() + second);
+            chunks++;
+            bytes += first + second;
+        }
+        boolean written = (long) buffer.remaining() + piece.remaining() < minBytes;
+        if (chunks > 0) {
+            if (!buffer.hasRemaining()) {
+                replaceBuffer(none);
+            }
+            int sequences = isNew ? 1 : 0;
+            store.onIndexChanged(sequences, bytes, ChunkIndex.heapBytes(sequences, chunks));
+        }
+        return written;
+    }
+
+    private void addToBuffer(ByteBuffer piece) {
+        int bytes = piece.remaining();
+        if (bytes == 0) {
+            return;
+        }
+        int needed = buffer.remaining() + bytes;
+        if (buffer.capacity() - buffer.limit() < bytes) {
+            int capacity = Math.max(needed, Math.min(2 * buffer.remaining(), MIN_CHUNK_BYTES));
+            replaceBuffer(ByteBuffer.allocate(capacity).put(buffer).put(piece).flip());
+        } else {
+            int end = buffer.limit();
+            buffer.limit(end + bytes).put(end, piece, piece.position(), bytes);
+        }
+    }
+
+    private void replaceBuffer(ByteBuffer next) {
+        store.memory.adjustLater(next.capacity() - buffer.capacity());
+        if (input != null) {
+            input.adjust((long) next.capacity() - buffer.capacity());
+        }
+        buffer = next;
+    }
+
+    /** Ends a wait by writing the buffer; returns false if the journal still has no capacity. */
+    boolean writeBuffered() {
+        waiting = !appendChunks(none, isFinishing() ? 1 : Math.min(MIN_CHUNK_BYTES, maxChunkBytes));
+        return !waiting;
+    }
+
+    @Override
+    public void flush() {
+        if (!hasEnded() && !isFinishing()) {
+            appendChunks(none, 1);
+        }
+    }
+
+    /** Returns the complete body, or null if the caller must wait for {@link #onResumed}. */
+    private @Nullable ChunkedBody complete() {
+        if (!appendChunks(none, 1)) {
+            await();
+            return null;
+        }
+        return sequence == null ? new HeapBody(new byte[0]) : new JournalBody(sequence, length());
+    }
+
+    private void discard() {
+        if (sequence != null) {
+            sequence.release();
+            sequence = null;
+        }
+        replaceBuffer(none);
+    }
+}

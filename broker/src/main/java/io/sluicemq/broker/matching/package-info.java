@@ -1,5 +1,0 @@
-/** Indexes selectors by their equalities, and divides their evaluation into slices. */
-@NullMarked
-package io.sluicemq.broker.matching;
-
-import org.jspecify.annotations.NullMarked;

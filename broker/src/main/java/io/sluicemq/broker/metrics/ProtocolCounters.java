@@ -1,9 +1,0 @@
-package io.sluicemq.broker.metrics;
-
-/** One protocol's connection, channel and consumer counts on one loop. Owned by that loop. */
-public final class ProtocolCounters {
-
-    public long connections;
-    public long channels;
-    public long consumers;
-}

@@ -1,5 +1,0 @@
-/** Counters, histograms and recent events. Each loop updates its own without synchronization; queries sum them. */
-@NullMarked
-package io.sluicemq.broker.metrics;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Publishes events as ActiveMQ's advisories, Artemis' notifications and RabbitMQ's events. */
-@NullMarked
-package io.sluicemq.broker.notification;
-
-import org.jspecify.annotations.NullMarked;

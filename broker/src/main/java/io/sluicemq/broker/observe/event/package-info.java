@@ -1,0 +1,5 @@
+/** The source of the typed events from which the history and the event messages derive. */
+@NullMarked
+package io.sluicemq.broker.observe.event;
+
+import org.jspecify.annotations.NullMarked;

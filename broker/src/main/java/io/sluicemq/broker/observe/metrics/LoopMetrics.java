@@ -1,0 +1,118 @@
+package io.sluicemq.broker.observe.metrics;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.ConfirmMetrics;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.Histogram;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.observe.event.EventSource;
+import io.sluicemq.broker.observe.traffic.TrafficHistory;
+import io.sluicemq.broker.queue.pending.RateMeter;
+import java.util.HashMap;
+import java.util.Map;
+
+/** One loop's rates, histograms, recent events and audit logging. Owned by that loop. */
+@LoopOwned
+public final class LoopMetrics {
+
+    public final EventSource events;
+    public final RecentEventBuffer recentEvents;
+    public final BlockingEpisodeBuffer episodes;
+    public final TrafficHistory history;
+    public final ConfirmMetrics confirmMetrics;
+    /** The durations of the producer blocks that have ended. */
+    public final Histogram blockedNanos = Histogram.ofWaitTimes();
+    public final SlowConsumerReporter slowConsumers;
+    public final UnroutedMessageCounter unrouted = new UnroutedMessageCounter();
+    public final UnroutedProducerLog unroutedProducers = new UnroutedProducerLog();
+    public final Map<String, ProtocolCounters> protocols = new HashMap<>();
+
+    private final Loop loop;
+    private final LoopCounters counters;
+    private final RateMeter traffic;
+    private final AuditLogger accessAudit = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
+    private final AuditLogger limitAudit = new AuditLogger(LogEvent.USER_LIMIT_REACHED, "by a limit");
+
+    public LoopMetrics(Loop loop, int loops, LoopCounters counters) {
+        this.loop = loop;
+        this.counters = counters;
+        this.traffic = new RateMeter(loop.nanoTime());
+        this.recentEvents = new RecentEventBuffer(loop);
+        this.events = new EventSource(loop, recentEvents::add);
+        this.episodes = new BlockingEpisodeBuffer(loop, BlockingEpisodeBuffer.LIMIT_BYTES / loops);
+        this.history = new TrafficHistory(loop, TrafficHistory.LIMIT_BYTES / loops, () -> new int[] {
+            (int) counters.get(Counter.PUBLISHED), (int) counters.get(Counter.DELIVERED),
+            (int) counters.removed(RemovalReason.ACKNOWLEDGED), (int) counters.get(Counter.READY_MESSAGES),
+            (int) counters.get(Counter.UNSETTLED_MESSAGES), (int) counters.get(Counter.PARKED_MESSAGES)});
+        this.confirmMetrics = new ConfirmMetrics(loop);
+        this.slowConsumers = new SlowConsumerReporter(loop, counters, events);
+    }
+
+    /** Returns this loop's share of the counters, including the values that its components keep themselves. */
+    public BrokerCounters snapshot() {
+        counters.set(Counter.TRAFFIC_HISTORY_BYTES, history.bytes());
+        counters.set(Counter.BLOCKING_HISTORY_BYTES, episodes.bytes());
+        counters.set(Counter.EVICTED_EPISODES, episodes.evicted());
+        counters.set(Counter.CONFIRMS_OUTSTANDING, confirmMetrics.outstanding());
+        counters.set(Counter.CONFIRMS_ACCEPTED, confirmMetrics.completed() - confirmMetrics.rejected());
+        counters.set(Counter.CONFIRMS_REJECTED, confirmMetrics.rejected());
+        return counters.snapshot();
+    }
+
+    public MessageRates rates() {
+        traffic.setTotals(counters.get(Counter.PUBLISHED), counters.get(Counter.DELIVERED),
+                counters.removed(RemovalReason.ACKNOWLEDGED));
+        return traffic.sample(loop.nanoTime());
+    }
+
+    /** Forgets the past of a deleted virtual host, whose name another tenant may reuse. */
+    public void removeVirtualHost(String name) {
+        recentEvents.removeVirtualHost(name);
+        episodes.removeVirtualHost(name);
+        history.removeVirtualHost(name);
+        unrouted.removeVirtualHost(name);
+        unroutedProducers.removeVirtualHost(name);
+    }
+
+    /** Records a message that reached no queue. Only persistent ones count in the metrics. */
+    public void onUnrouted(String virtualHost, ConnectionIdentity producer, Message message) {
+        long nowMillis = loop.currentTimeMillis();
+        unroutedProducers.onUnrouted(virtualHost, producer, message, nowMillis);
+        if (message.durable()) {
+            counters.increment(Counter.UNROUTED);
+            unrouted.count(virtualHost, message, nowMillis);
+        }
+    }
+
+    public ProtocolCounters protocol(String name) {
+        return protocols.computeIfAbsent(name, key -> new ProtocolCounters());
+    }
+
+    /** Counts and logs a request that lacked permission. */
+    public void accessDenied(String details) {
+        counters.increment(Counter.REFUSED_ACCESSES);
+        accessAudit.logDenied(details, loop.nanoTime());
+    }
+
+    /** Counts and logs a request rejected by a user or virtual host limit. */
+    public void limitExceeded(String details) {
+        counters.increment(Counter.REFUSED_BY_USER_LIMIT);
+        limitAudit.logDenied(details, loop.nanoTime());
+    }
+
+    /** Counts and logs a request that does not fit into its share, and returns the error for the client. */
+    public BrokerError overloaded(Share exhausted, String request) {
+        BrokerError.Overloaded error = BrokerError.Overloaded.of(exhausted);
+        limitExceeded(request + ", because " + error.reason());
+        return error;
+    }
+}

@@ -1,0 +1,44 @@
+package io.sluicemq.broker.observe.metrics;
+
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+
+/** One loop's recent admin events, bounded per kind so that a frequent kind cannot evict the others. */
+@LoopOwned
+public final class RecentEventBuffer {
+
+    static final int MAX_PER_KIND = 200;
+
+    private final Loop loop;
+    private final Map<BrokerEvent.Kind, ArrayDeque<BrokerEvent>> events = new EnumMap<>(BrokerEvent.Kind.class);
+
+    RecentEventBuffer(Loop loop) {
+        this.loop = loop;
+    }
+
+    public void add(BrokerEvent event) {
+        loop.assertCurrent();
+        ArrayDeque<BrokerEvent> ofKind = events.computeIfAbsent(event.kind(), each -> new ArrayDeque<>());
+        if (ofKind.size() == MAX_PER_KIND) {
+            ofKind.removeFirst();
+        }
+        ofKind.addLast(event);
+    }
+
+    void removeVirtualHost(String name) {
+        events.values().forEach(ofKind -> ofKind.removeIf(each -> each.virtualHost().equals(name)));
+    }
+
+    public List<BrokerEvent> all() {
+        loop.assertCurrent();
+        List<BrokerEvent> all = new ArrayList<>();
+        events.values().forEach(all::addAll);
+        return all;
+    }
+}

@@ -1,5 +1,0 @@
-/** Exports and imports a virtual host as its part of a checkpoint and the journal records that it refers to. */
-@NullMarked
-package io.sluicemq.broker.placement;
-
-import org.jspecify.annotations.NullMarked;

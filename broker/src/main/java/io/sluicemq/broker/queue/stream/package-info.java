@@ -1,5 +1,0 @@
-/** Gives the messages of a stream their offsets, makes those durable, and reads messages by offset or by time. */
-@NullMarked
-package io.sluicemq.broker.queue.stream;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,208 @@
+package io.sluicemq.broker.resource.disk;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceUsage;
+import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import io.sluicemq.store.Journal;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Samples the disk usage of all queues and connections, so that a publish costs no accounting. Owned by the first loop.
+ *
+ * <p>A sample is due when the journal has grown by a step, which is a small part of the free space once a holder can be
+ * near its limit. Messages wait if the journal grows by another step before the sample is complete, so the result does
+ * not depend on the speed of the producers. A sample also follows every other change of usage, after a delay.
+ */
+@LoopOwned
+public final class DiskShareMonitor {
+
+    private static final int STEPS_PER_FREE_SPACE = 32;
+    private static final long MIN_STEP_BYTES = 16 << 10;
+    /** The delay while producers wait for the result. */
+    private static final long DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    /** Keeps sampling to a small fraction of the loops' time, however many queues there are. */
+    private static final long DELAY_NANOS_PER_HOLDER = TimeUnit.MICROSECONDS.toNanos(20);
+    /** Lengthens the delay while only the metrics need the result. */
+    private static final int UNLIMITED_DELAY_FACTOR = 50;
+    private static final int MAX_REPORTED = 32;
+    private static final Comparator<HolderUsage> BY_USAGE = Comparator.comparingLong(HolderUsage::used);
+
+    private final Journal journal;
+    private final List<LoopDiskTracker> loops;
+    private final Loop home;
+    private final OneShotTimer timer;
+    private final SnapshotRef<ResourceUsage> usage;
+    private boolean sampling = true;
+    private boolean changedMeanwhile;
+    private boolean dueMeanwhile;
+    private boolean anyLimited;
+    private long alarms;
+    private int holders;
+
+    /** Call before the loops have work. */
+    public DiskShareMonitor(Journal journal, List<LoopDiskTracker> loops) {
+        this.journal = journal;
+        this.loops = loops;
+        this.home = loops.getFirst().loop;
+        this.timer = new OneShotTimer(home);
+        DiskShares initial = divide(new DiskShares.Sample());
+        this.usage = new SnapshotRef<>(
+                new ResourceUsage(Resource.DISK, initial.capacityBytes, initial.usedBytes, 0, List.of()));
+        for (LoopDiskTracker each : loops) {
+            each.attach(initial, () -> home.execute(this::sampleLater));
+        }
+    }
+
+    /** Takes the first sample. Call once the recovered queues have been handed to their loops. */
+    public void start() {
+        sampling = false;
+        sampleNow();
+    }
+
+    /** Returns the result of the last sample. May be called from any thread. */
+    public ResourceUsage usage() {
+        return usage.get();
+    }
+
+    /** Other programs change the capacity of a large disk all the time, so a small change matters only near a limit. */
+    public void onSpaceChanged() {
+        ResourceUsage last = usage();
+        if (Math.abs(last.capacity() - journal.space().capacityBytes())
+                > (last.capacity() - last.used()) / STEPS_PER_FREE_SPACE) {
+            sampleNow();
+        } else if (anyLimited || sampling) {
+            sampleLater();
+        }
+    }
+
+    private void sampleNow() {
+        if (sampling) {
+            dueMeanwhile = true;
+            return;
+        }
+        sampling = true;
+        dueMeanwhile = false;
+        changedMeanwhile = false;
+        timer.cancel();
+        journal.onNextRelease(() -> home.execute(this::sampleLater));
+        new Round(journal.end()).measure(0);
+    }
+
+    private void sampleLater() {
+        if (sampling) {
+            changedMeanwhile = true;
+        } else {
+            long delay = DELAY_NANOS + DELAY_NANOS_PER_HOLDER * holders;
+            timer.start(anyLimited ? delay : delay * UNLIMITED_DELAY_FACTOR, this::sampleNow);
+        }
+    }
+
+    private DiskShares divide(DiskShares.Sample sample) {
+        return new DiskShares(journal.space().capacityBytes(), journal.space().usage(), sample);
+    }
+
+    /** One sample, which visits each loop in turn to measure, and then again to apply the result. */
+    private final class Round {
+
+        private final long startPosition;
+        private final DiskShares.Sample sample = new DiskShares.Sample();
+        private final PriorityQueue<HolderUsage> largest =
+                new PriorityQueue<>(Comparator.comparing(HolderUsage::limited).thenComparing(BY_USAGE));
+        private int visited;
+        private boolean changed;
+
+        Round(long startPosition) {
+            this.startPosition = startPosition;
+        }
+
+        void measure(int index) {
+            if (index == loops.size()) {
+                apply(0, divide(sample));
+                return;
+            }
+            loops.get(index).loop.execute(() -> {
+                visited += loops.get(index).addTo(sample);
+                measure(index + 1);
+            });
+        }
+
+        private void apply(int index, DiskShares shares) {
+            if (index == loops.size()) {
+                home.execute(() -> finish(shares));
+                return;
+            }
+            loops.get(index).loop.execute(() -> {
+                changed |= loops.get(index).apply(shares, (holder, bytes, limited) -> {
+                    if (isAmongLargest(shares.charge(bytes), limited)) {
+                        report(shares.usageOf(holder, bytes, limited));
+                    }
+                });
+                apply(index + 1, shares);
+            });
+        }
+
+        private boolean isAmongLargest(long charge, boolean limited) {
+            if (largest.size() < MAX_REPORTED) {
+                return true;
+            }
+            HolderUsage last = largest.element();
+            return limited == last.limited() ? charge > last.used() : limited;
+        }
+
+        private void report(HolderUsage holder) {
+            largest.add(holder);
+            if (largest.size() > MAX_REPORTED) {
+                largest.remove();
+            }
+        }
+
+        private void finish(DiskShares shares) {
+            boolean limited = !shares.limitedUsers.isEmpty() || largest.stream().anyMatch(HolderUsage::limited);
+            boolean notify = changed || limited != anyLimited;
+            alarms += limited && !anyLimited ? 1 : 0;
+            anyLimited = limited;
+            holders = visited;
+            publishUsage(shares);
+            long step = Math.max(Math.max(MIN_STEP_BYTES, shares.freeBytes() / STEPS_PER_FREE_SPACE),
+                    (shares.capacityBytes / 3 * 2 - shares.usedBytes) / 2);
+            for (LoopDiskTracker each : loops) {
+                each.loop.execute(() -> {
+                    if (notify) {
+                        each.listener.onSharesChanged(limited);
+                    }
+                    each.journal.limitGrowth(startPosition + step, startPosition + 2 * step,
+                            () -> home.execute(DiskShareMonitor.this::sampleNow));
+                });
+            }
+            sampling = false;
+            if (dueMeanwhile) {
+                sampleNow();
+            } else if (changedMeanwhile || changed) { // the marks of source queues depend on those of their targets
+                sampleLater();
+            }
+        }
+
+        private void publishUsage(DiskShares shares) {
+            List<HolderUsage> all = new ArrayList<>();
+            for (HolderUsage each : shares.usersAndHosts()) {
+                if (each.holder().kind() == Holder.Kind.VIRTUAL_HOST) {
+                    all.add(each);
+                } else {
+                    report(each);
+                }
+            }
+            all.addAll(largest);
+            all.sort(BY_USAGE.reversed());
+            usage.publish(new ResourceUsage(Resource.DISK, shares.capacityBytes, shares.usedBytes, alarms, all));
+        }
+    }
+}

@@ -1,0 +1,140 @@
+package io.sluicemq.broker.resource.disk;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.base.resource.ResourceUsage.HolderUsage;
+import io.sluicemq.base.resource.SharingRule;
+import io.sluicemq.store.JournalSpace;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/**
+ * Attributes the journal's used space to its holders, and applies the {@link SharingRule}. Immutable.
+ *
+ * <p>A queue holds the whole size of its messages, because it alone keeps them on the disk. Several queues can share a
+ * record, so a user holds at most the sum of its queues. It holds at least its largest queue, and at least its part of
+ * the records if each is divided among its queues. Each user is charged the same fraction of that range, such that the
+ * charges add up to the space that the journal has measured.
+ */
+final class DiskShares {
+
+    /** A record can exceed the size of its message by its names and history, and a segment has unreclaimable gaps. */
+    private static final double MAX_OVERHEAD_FACTOR = 4;
+    private static final int RESUME_DIVISOR = 16;
+    private static final long MAX_RESUME_BYTES = 64L << 20;
+
+    /** The sizes of queues and connections. One loop at a time adds to it. */
+    static final class Sample {
+
+        private final Map<Holder, Range> users = new HashMap<>();
+        private long connectionBytes;
+        private int connections;
+
+        void add(Holder holder, long bytes, long shareBytes) {
+            if (bytes > 0) {
+                users.merge(requireNonNull(holder.parent()), new Range(bytes, shareBytes, bytes), Range::plus);
+                if (holder.kind() == Holder.Kind.CONNECTION) {
+                    connectionBytes += bytes;
+                    connections++;
+                }
+            }
+        }
+    }
+
+    private record Range(long largest, long shares, long sum) {
+        Range plus(Range other) {
+            return new Range(Math.max(largest, other.largest), shares + other.shares, sum + other.sum);
+        }
+
+        long min() {
+            return Math.max(largest, shares);
+        }
+    }
+
+    final long capacityBytes;
+    final long usedBytes;
+    /** The users of which even an empty queue or connection is limited. */
+    final Set<Holder> limitedUsers;
+    private final double overheadFactor;
+    private final long connectionBytes;
+    private final int connections;
+    /** The charges of users and virtual hosts. */
+    private final Map<Holder, Long> charges = new HashMap<>();
+
+    DiskShares(long capacityBytes, JournalSpace.Usage measured, Sample sample) {
+        long min = sample.users.values().stream().mapToLong(Range::min).sum();
+        long max = sample.users.values().stream().mapToLong(Range::sum).sum();
+        this.capacityBytes = capacityBytes;
+        this.usedBytes = Math.clamp(max, measured.minBytes(), measured.maxBytes());
+        this.overheadFactor = Math.clamp((double) usedBytes / Math.max(1, max), 1, MAX_OVERHEAD_FACTOR);
+        this.connectionBytes = sample.connectionBytes;
+        this.connections = sample.connections;
+        double unshared = Math.clamp((double) (usedBytes - min) / Math.max(1, max - min), 0, 1);
+        sample.users.forEach((user, range) -> {
+            long bytes = charge(range.min() + (long) (unshared * (range.sum - range.min())));
+            charges.put(user, bytes);
+            charges.merge(requireNonNull(user.parent()), bytes, (one, other) -> Math.min(usedBytes, one + other));
+        });
+        // Only a full journal stops a user that holds nothing.
+        this.limitedUsers = sample.users.keySet().stream()
+                .filter(user -> isContended() && headroom(user.address(""), 0) <= 0).collect(Collectors.toSet());
+    }
+
+    long charge(long messageBytes) {
+        return Math.min(usedBytes, (long) (messageBytes * overheadFactor));
+    }
+
+    long freeBytes() {
+        return Math.max(0, capacityBytes - usedBytes);
+    }
+
+    /** No holder reaches its limit while half of the capacity is free. */
+    boolean isContended() {
+        return usedBytes > capacityBytes / 2;
+    }
+
+    /** Estimates how many more message bytes a holder can store while the others stay as they are. */
+    long remainingMessageBytes(Holder holder, long messageBytes) {
+        return (long) (Math.max(0, headroom(holder, charge(messageBytes))) / overheadFactor);
+    }
+
+    private long headroom(Holder holder, long charge) {
+        return SharingRule.headroom(
+                holder, freeBytes(), each -> each.equals(holder) ? charge : charges.getOrDefault(each, 0L));
+    }
+
+    /** Whether a queue or connection of this size must not grow. A limited one resumes only with some headroom. */
+    boolean limits(Holder holder, long messageBytes, boolean limitedNow) {
+        if (!isContended() || messageBytes == 0) {
+            return isContended() && limitedUsers.contains(holder.parent());
+        }
+        long charge = charge(messageBytes);
+        long resumeBytes = limitedNow ? Math.min(MAX_RESUME_BYTES, charge / RESUME_DIVISOR) : 0;
+        return charges.containsKey(holder.parent()) && headroom(holder, charge) <= resumeBytes;
+    }
+
+    /** Whether connections hold half of the used space, and one of this size is among the larger ones. */
+    boolean isDeadlockedBy(long bytes) {
+        return bytes > 0 && 2 * connectionBytes >= usedBytes && 4 * connectionBytes >= capacityBytes
+                && bytes * connections >= connectionBytes;
+    }
+
+    HolderUsage usageOf(Holder holder, long messageBytes, boolean limited) {
+        long charge = charge(messageBytes);
+        return new HolderUsage(holder, charge, charge + headroom(holder, charge), limited);
+    }
+
+    List<HolderUsage> usersAndHosts() {
+        List<HolderUsage> all = new ArrayList<>();
+        charges.forEach((holder, charge) -> {
+            long headroom = headroom(holder, charge);
+            all.add(new HolderUsage(holder, charge, charge + headroom, headroom <= 0));
+        });
+        return all;
+    }
+}

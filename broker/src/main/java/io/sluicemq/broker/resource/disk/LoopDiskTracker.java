@@ -1,0 +1,263 @@
+package io.sluicemq.broker.resource.disk;
+
+import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Holder;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueDiskState;
+import io.sluicemq.broker.queue.context.RetainedTopics;
+import io.sluicemq.store.JournalSpace;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+
+/** Measures one loop's queues and connections for the {@link DiskShareMonitor}, and marks those at their limit. */
+@LoopOwned
+public final class LoopDiskTracker {
+
+    /** Many source queues can share a dead-letter queue, so each gets only a small part of what is left. */
+    private static final int DEAD_LETTER_WEIGHT = 16;
+
+    private static final double MAX_KEPT_HISTORY = 0.875;
+
+    /** The bytes that a queue has dead-lettered to a queue at its limit, which has no producers of its own to block. */
+    private record DeadLettered(QueueDiskState target, long bytes) {}
+
+    /** Receives the result of a sample, after all loops have updated their marks. */
+    public interface Listener {
+        void onSharesChanged(boolean anyLimited);
+    }
+
+    /** Receives the holders that use space or are limited. */
+    interface Report {
+        void add(Holder holder, long messageBytes, boolean limited);
+    }
+
+    final Loop loop;
+    final BrokerJournal journal;
+    final Listener listener;
+    private final Collection<Queue> queues;
+    /** The queues that may have something in the journal. The marks of the others depend only on their users. */
+    private final Set<Queue> tracked = new LinkedHashSet<>();
+    private final Set<ConnectionDiskState> connections = new LinkedHashSet<>();
+    /** Closed connections whose XA branches still have messages in the journal. */
+    private final Set<ConnectionDiskState> closed = new LinkedHashSet<>();
+    private final Map<Queue, DeadLettered> deadLettered = new HashMap<>();
+    private DiskShares shares = new DiskShares(0, new JournalSpace.Usage(0, 0), new DiskShares.Sample());
+    private Runnable onChanged = () -> {};
+    private boolean sampleRequested;
+    private boolean marksChanged;
+    private boolean connectionsUseSpace;
+
+    public LoopDiskTracker(Loop loop, Collection<Queue> queues, BrokerJournal journal, Listener listener) {
+        this.loop = loop;
+        this.queues = queues;
+        this.journal = journal;
+        this.listener = listener;
+    }
+
+    /** Call before the loop has work. */
+    void attach(DiskShares initial, Runnable onChanged) {
+        shares = initial;
+        this.onChanged = onChanged;
+    }
+
+    /** Reports that a queue or connection may have grown or shrunk. */
+    public void onUsageChanged() {
+        if (!sampleRequested && (!tracked.isEmpty() || connectionsUseSpace || shares.isContended())) {
+            requestSample();
+        }
+    }
+
+    void requestSample() {
+        if (!sampleRequested) {
+            sampleRequested = true;
+            onChanged.run();
+        }
+    }
+
+    /** Includes a queue in the samples until it has nothing in the journal. */
+    public void track(Queue queue) {
+        if (!queue.isRemoved() && tracked.add(queue)) {
+            requestSample();
+        }
+    }
+
+    /** Estimates the message bytes that a queue can add until it reaches its share; -1 if the disk has no limit. */
+    public long remainingBytes(Queue queue) {
+        return shares.capacityBytes == 0 ? -1 : shares.remainingMessageBytes(queue.holder(), storedBytes(queue));
+    }
+
+    /** Returns the journal's free capacity at the last sample. */
+    public long freeBytes() {
+        return shares.freeBytes();
+    }
+
+    /** A user at its limit must not gain space by opening another connection. */
+    public void add(ConnectionDiskState connection) {
+        connections.add(connection);
+        onMarked(connection.update(shares));
+    }
+
+    public void remove(ConnectionDiskState connection) {
+        if (connection.bytes() == 0) {
+            connections.remove(connection);
+        } else {
+            closed.add(connection);
+        }
+        onMarked(connection.isLimited());
+    }
+
+    /** A user at its limit must not gain space by declaring another queue. */
+    public void add(Queue queue) {
+        onMarked(mark(queue, (_, _, _) -> {}));
+    }
+
+    /** Unblocks the producers of a deleted queue. */
+    public void remove(Queue queue) {
+        deadLettered.remove(queue);
+        if (tracked.remove(queue)) {
+            requestSample();
+        }
+        onMarked(queue.disk().limit(false, false));
+        onMarked(queue.retained() instanceof RetainedTopics topics && topics.limitUsers(Set.of()));
+    }
+
+    private void onMarked(boolean changed) {
+        if (changed) {
+            marksChanged = true;
+            requestSample();
+        }
+    }
+
+    public void onDeadLettered(Queue source, Queue target, long bytes) {
+        if (target.disk().isLimited() && !source.isRemoved()) {
+            track(source);
+            deadLettered.merge(source, new DeadLettered(target.disk(), bytes),
+                    (earlier, later) -> new DeadLettered(later.target, earlier.bytes + bytes));
+        }
+    }
+
+    private long deadLetteredBytes(Queue queue) {
+        return deadLettered.get(queue) instanceof DeadLettered known ? known.bytes : 0;
+    }
+
+    private static long storedBytes(Queue queue) {
+        if (queue.disk().storesPersistent()) {
+            return queue.account().usedBytes();
+        }
+        return queue.disk().storesTransient()
+                ? Math.max(0, queue.account().usedBytes() - queue.gauges().residentBytes()
+                        - queue.gauges().unsettledResidentBytes())
+                : 0;
+    }
+
+    /** Returns the number of holders visited. */
+    int addTo(DiskShares.Sample sample) {
+        sampleRequested = false;
+        deadLettered.values().removeIf(each -> !each.target.isLimited());
+        closed.removeIf(each -> each.bytes() == 0 && connections.remove(each));
+        for (Queue queue : tracked) {
+            if (queue.account().usedMessages() == 0) {
+                marksChanged |= queue.disk().onEmpty();
+            }
+            if (queue.retained() instanceof RetainedTopics topics) {
+                retainedBytes(queue, topics).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
+            } else {
+                long bytes = storedBytes(queue);
+                sample.add(queue.holder(), bytes + deadLetteredBytes(queue), queue.disk().sampleShareBytes(bytes));
+            }
+        }
+        connectionsUseSpace = false;
+        for (ConnectionDiskState each : connections) {
+            each.sampledBytes = each.bytes();
+            connectionsUseSpace |= each.sampledBytes > 0;
+            sample.add(each.holder(), each.sampledBytes, each.sampledBytes);
+        }
+        return tracked.size() + connections.size();
+    }
+
+    /** Divides the retained messages among their publishers. The recovered ones are the queue's until they are indexed. */
+    private static Map<Holder, Long> retainedBytes(Queue queue, RetainedTopics topics) {
+        return topics.isIndexed() ? topics.bytesByHolder() : Map.of(queue.holder(), storedBytes(queue));
+    }
+
+    /** Updates the marks, and returns whether any has changed. */
+    boolean apply(DiskShares next, Report report) {
+        Collection<Queue> affected = next.limitedUsers.equals(shares.limitedUsers) ? tracked : queues;
+        shares = next;
+        boolean changed = marksChanged;
+        marksChanged = false;
+        for (Queue queue : affected) {
+            changed |= mark(queue, report);
+        }
+        tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient()
+                && !deadLettered.containsKey(queue));
+        for (ConnectionDiskState connection : connections) {
+            changed |= connection.update(shares);
+            if (connection.sampledBytes > 0) {
+                report.add(connection.holder(), connection.sampledBytes, connection.isLimited());
+            }
+        }
+        return changed;
+    }
+
+    private boolean mark(Queue queue, Report report) {
+        if (queue.retained() instanceof RetainedTopics topics && topics.isIndexed()) {
+            boolean changed = markPublishers(queue, topics, report);
+            return queue.disk().limit(false, false) || changed;
+        }
+        long bytes = storedBytes(queue);
+        if (queue.role() == QueueRole.HISTORY) {
+            shrinkHistory(queue, bytes, report);
+            return false;
+        }
+        long weightedBytes = bytes + DEAD_LETTER_WEIGHT * deadLetteredBytes(queue);
+        boolean wasLimited = queue.disk().isLimited();
+        boolean limited = shares.limits(queue.holder(), weightedBytes, wasLimited);
+        if (wasLimited && !limited) {
+            queue.journal().requestPageOut();
+        }
+        if (weightedBytes > 0) {
+            report.add(queue.holder(), bytes, limited);
+        }
+        return queue.disk().limit(limited, limited && shares.limits(queue.holder(), 0, false));
+    }
+
+    /** A history gives up its oldest part before any holder can reach its limit. */
+    private void shrinkHistory(Queue stream, long bytes, Report report) {
+        if (bytes > 0) {
+            report.add(stream.holder(), bytes, false);
+        }
+        if (bytes > 0 && shares.isContended() && !stream.isFrozen()) {
+            // The ratio of free to used space falls from 1 as the disk fills, so the steps grow.
+            long keptBytes =
+                    (long) (bytes * Math.min(MAX_KEPT_HISTORY, (double) shares.freeBytes() / shares.usedBytes));
+            loop.execute(() -> stream.shrinkStream(keptBytes));
+        }
+    }
+
+    private boolean markPublishers(Queue queue, RetainedTopics topics, Report report) {
+        Set<String> limitedUsers = new HashSet<>();
+        for (Holder user : shares.limitedUsers) {
+            if (queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {
+                limitedUsers.add(user.name());
+            }
+        }
+        topics.bytesByHolder().forEach((holder, bytes) -> {
+            String user = Objects.requireNonNull(holder.nameOf(Holder.Kind.USER));
+            boolean limited = shares.limits(holder, bytes, topics.limits(user));
+            if (limited) {
+                limitedUsers.add(user);
+            }
+            report.add(holder, bytes, limited);
+        });
+        return topics.limitUsers(limitedUsers);
+    }
+}

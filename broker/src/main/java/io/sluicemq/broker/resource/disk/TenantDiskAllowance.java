@@ -1,0 +1,37 @@
+package io.sluicemq.broker.resource.disk;
+
+import io.sluicemq.base.resource.Resource;
+import io.sluicemq.base.resource.ResourceLedger;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.settings.AddressLimits;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Bounds what the connections of a virtual host with a size limit store outside its queues. These messages cannot count
+ * against the limit itself, because they would then wait for each other. Thread-safe.
+ */
+public final class TenantDiskAllowance {
+
+    /** Incomplete bodies and uncommitted messages, which only their producers can free. */
+    final ResourceLedger unfinished = new ResourceLedger(Resource.DISK, 0);
+    /** The bodies of blocked publishes beyond their disk allowance, which consumers free. */
+    final ResourceLedger blocked = new ResourceLedger(Resource.DISK, 0);
+    private final Supplier<@Nullable CapacityAccount> account;
+
+    public TenantDiskAllowance(Supplier<@Nullable CapacityAccount> account) {
+        this.account = account;
+    }
+
+    /** Applies the current limit, and returns false if there is none. A lone connection can use at least the limit. */
+    boolean refresh() {
+        AddressLimits limits = account.get() instanceof CapacityAccount tenant ? tenant.limits() : null;
+        if (limits == null || limits.maxBytes() == AddressLimits.NONE) {
+            return false;
+        }
+        long capacity = (long) (Math.max(limits.maxBytes(), limits.maxWaitingBytes()) / 0.75);
+        unfinished.capacity(capacity);
+        blocked.capacity(capacity);
+        return true;
+    }
+}

@@ -1,0 +1,253 @@
+package io.sluicemq.broker.resource.memory;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
+import java.util.Collection;
+import org.jspecify.annotations.Nullable;
+
+/** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
+@LoopOwned
+public final class LoopMemoryTracker implements QueueMemoryAccounting {
+
+    private static final long REPORT_THRESHOLD_BYTES = 64L << 10;
+    private static final long MIN_SHARE_BYTES = 4096;
+    private static final long MIN_RESIDENT_BYTES = 16L << 10;
+    private static final long MAX_RESIDENT_BYTES = 4L << 20;
+
+    final Loop loop;
+    final ResourceAlarmMonitor alarms;
+    private final Collection<Queue> queues;
+    private final MemoryBudget budget;
+    private final LoopCounters counters;
+    private final MemoryHolderTracker holders;
+    private final PageOutScheduler pageOuts;
+    private final InputBudget input;
+    private final JournalReadLimiter reads = new JournalReadLimiter(this);
+
+    private boolean tight;
+    private boolean low;
+    private boolean adjustScheduled;
+    private long deferredBytes;
+    private long parkedBytes;
+    private Runnable usageListener = () -> {};
+    private long unreportedBytes;
+    private long unreportedLargeBytes;
+
+    LoopMemoryTracker(
+            MemoryBudget budget, Loop loop, Collection<Queue> queues, LoopCounters counters,
+            ResourceAlarmMonitor alarms) {
+        this.budget = budget;
+        this.loop = loop;
+        this.queues = queues;
+        this.counters = counters;
+        this.alarms = alarms;
+        this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues, this::report);
+        this.pageOuts = new PageOutScheduler(loop);
+        this.input = new InputBudget(loop, budget, counters);
+    }
+
+    public MemoryBudget budget() {
+        return budget;
+    }
+
+    public InputBudget input() {
+        return input;
+    }
+
+    public JournalReadLimiter reads() {
+        return reads;
+    }
+
+    public MemoryHolderTracker holders() {
+        return holders;
+    }
+
+    public PageOutScheduler pageOuts() {
+        return pageOuts;
+    }
+
+    /** Charges one message. */
+    public void charge(long bytes) {
+        adjust(bytes, MemoryBudget.largePart(bytes));
+    }
+
+    /** Undoes a {@link #charge} of the same size. */
+    public void release(long bytes) {
+        adjust(-bytes, -MemoryBudget.largePart(bytes));
+    }
+
+    @Override
+    public void retain(Message message) {
+        charge(message.isShared() ? Message.ENTRY_BYTES : message.memoryBytes());
+    }
+
+    @Override
+    public void releaseUnretained(Message message) {
+        if (message.isShared() && message.releaseShare()) {
+            release(message.memoryBytes());
+        }
+    }
+
+    @Override
+    public void release(Message message) {
+        if (!message.isShared()) {
+            release(message.memoryBytes());
+            return;
+        }
+        release(Message.ENTRY_BYTES);
+        releaseUnretained(message);
+    }
+
+    @Override
+    public OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained) {
+        byte[] content = message.headerBytes() > message.bodyBytes() || message.chunks() != null
+                ? message.header()
+                : message.body();
+        OutputHold hold = budget.unsent().hold(
+                client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,
+                content, message.memoryBytes(), retained);
+        if (!(message.chunks() instanceof ChunkedBody body) || !body.retain()) {
+            return hold;
+        }
+        return () -> {
+            hold.release();
+            body.release();
+        };
+    }
+
+    /** Adjusts usage that does not belong to large messages. */
+    @Override
+    public void adjust(long deltaBytes) {
+        adjust(deltaBytes, 0);
+    }
+
+    /** Like {@link #adjust(long)}, in a later task, for a caller that resumed producers must not re-enter. */
+    public void adjustLater(long deltaBytes) {
+        deferredBytes += deltaBytes;
+        if (!adjustScheduled && deltaBytes != 0) {
+            adjustScheduled = true;
+            loop.execute(() -> {
+                long bytes = deferredBytes;
+                deferredBytes = 0;
+                adjustScheduled = false;
+                adjust(bytes);
+            });
+        }
+    }
+
+    /** Sets a listener for every change of usage. Call once, before the loop has work. */
+    public void onUsageChanged(Runnable listener) {
+        usageListener = listener;
+    }
+
+    /** @param largeDeltaBytes the part of the change that belongs to large messages */
+    public void adjust(long deltaBytes, long largeDeltaBytes) {
+        counters.add(Counter.MESSAGE_BYTES, deltaBytes);
+        holders.onUsageChanged();
+        usageListener.run();
+        unreportedBytes += deltaBytes;
+        unreportedLargeBytes += largeDeltaBytes;
+        if (Math.abs(unreportedBytes) >= REPORT_THRESHOLD_BYTES
+                || Math.abs(unreportedLargeBytes) >= REPORT_THRESHOLD_BYTES) {
+            report();
+        }
+    }
+
+    private void report() {
+        if (unreportedBytes != 0 || unreportedLargeBytes != 0) {
+            long bytes = unreportedBytes;
+            long largeBytes = unreportedLargeBytes;
+            unreportedBytes = 0;
+            unreportedLargeBytes = 0;
+            budget.changed(loop, bytes, largeBytes);
+        }
+    }
+
+    /** Records a change in the memory of parked publishes, which the caller also charges. */
+    public void adjustParked(long deltaBytes) {
+        boolean before = isMostlyParked();
+        parkedBytes += deltaBytes;
+        if (!before && isMostlyParked() && alarms.isActive()) {
+            loop.execute(alarms::refreshSessions);
+        }
+    }
+
+    /** Whether parked publishes use more than half of this loop's part of the budget. */
+    public boolean isMostlyParked() {
+        return parkedBytes > budget.perLoop(budget.budgetBytes() / 2);
+    }
+
+    /** Whether broker-wide usage exceeds half the budget. */
+    @Override
+    public boolean isTight() {
+        return tight;
+    }
+
+    /** Whether broker-wide usage exceeds the alarm threshold, so that queues must page out. */
+    @Override
+    public boolean isLow() {
+        return low;
+    }
+
+    void onTightChanged(boolean nowTight) {
+        tight = nowTight;
+    }
+
+    void onPressureChanged(boolean nowLow, boolean blocking, int freeSteps) {
+        holders.onAlarmChanged(blocking, freeSteps);
+        if (low != nowLow) {
+            low = nowLow;
+            // Use a separate task: the caller may be a queue in the middle of an update.
+            loop.execute(this::notifyQueues);
+        }
+        // Last, because resumed producers may re-enter this method with a newer state.
+        alarms.memoryAlarm(blocking ? budget.reason() : null, freeSteps == 0);
+    }
+
+    private void notifyQueues() {
+        if (low) {
+            queues.forEach(Queue::trimUnacked);
+            pageOuts.addLargestFirst(queues);
+        } else {
+            for (Queue queue : queues.toArray(Queue[]::new)) {
+                queue.onMemoryRecovered();
+            }
+        }
+    }
+
+    /** The bytes of ready messages that each queue may keep in memory before paging. */
+    @Override
+    public long maxResidentBytes() {
+        return Math.max(MIN_RESIDENT_BYTES, residentShareBytes());
+    }
+
+    /** The same limit without its minimum. During an alarm, a queue pages out before its producers are blocked. */
+    @Override
+    public long maxResidentBytesWhenLow() {
+        return Math.min(residentShareBytes(), holders.maxResidentBytes());
+    }
+
+    private long residentShareBytes() {
+        long share = budget.perLoop(budget.limits().residentBytes()) / Math.max(1, queues.size());
+        return Math.min(share, MAX_RESIDENT_BYTES);
+    }
+
+    /** The bytes that this loop's readers of chunked bodies may hold together. */
+    public long maxChunkReadBytes() {
+        return Math.min(MAX_RESIDENT_BYTES, budget.perLoop(budget.limits().chunkReadBytes()));
+    }
+
+    /** The bytes that each of this loop's sessions may buffer outside queues. */
+    public long fairShareBytes(int sessions, boolean blockedByAlarm) {
+        long share = budget.perLoop(budget.limits().bufferedInputBytes()) / Math.max(1, sessions);
+        return Math.max(MIN_SHARE_BYTES, blockedByAlarm ? holders.scaleToReserve(share) : share);
+    }
+}

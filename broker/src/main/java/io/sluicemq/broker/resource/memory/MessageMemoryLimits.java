@@ -1,0 +1,150 @@
+package io.sluicemq.broker.resource.memory;
+
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.resource.Resource;
+import java.util.Map;
+
+/**
+ * Every threshold and share that is derived from {@code limits.message-memory}, in bytes and for the whole broker.
+ *
+ * <p>The shares overlap: all of them except {@link #duplicateIdCacheBytes} count as message memory, so the alarm bounds
+ * their sum. The worst case is {@link #maxUsedBytes}, plus one message, plus the two caches of duplicate IDs.
+ */
+public record MessageMemoryLimits(long budgetBytes) {
+
+    static final int ALARM_PERCENT = 80;
+
+    private static final long MIN_CONVERSION_BYTES = 1 << 20;
+    /** Covers the common prefetch of 1,000 messages. */
+    private static final long MIN_UNACKED_ENTRY_BYTES = 512 << 10;
+    private static final long MAX_DUPLICATE_ID_CACHE_BYTES = 16 << 20;
+
+    /** Returns the initial capacities. The server replaces those that have a setting of their own. */
+    Map<Resource, Long> capacities() {
+        return Map.of(
+                Resource.TOPOLOGY_MEMORY, Quota.UNLIMITED,
+                Resource.CONNECTION_MEMORY, Quota.UNLIMITED,
+                Resource.BLOCKED_PUBLISH_DISK, 1L << 30,
+                Resource.CONVERSION_MEMORY, conversionBytes(),
+                Resource.XA_MEMORY, xaBytes(),
+                Resource.TRANSACTION_MEMORY, unpageableTransactionBytes(),
+                Resource.UNACKNOWLEDGED_MEMORY, unackedEntryBytes(),
+                Resource.SEARCH_INDEX_MEMORY, searchIndexBytes(),
+                Resource.DUPLICATE_IDS, duplicateIdCacheBytes(),
+                Resource.PRODUCER_SEQUENCES, duplicateIdCacheBytes());
+    }
+
+    // ---- thresholds of the total usage
+
+    /** Above it, queues and transactions keep only a small part of their messages in memory. */
+    long tightBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** Above it, queues page out and the alarm blocks the producers of the largest holders. */
+    long alarmBytes() {
+        return budgetBytes / 100 * ALARM_PERCENT;
+    }
+
+    /** At or below it, the alarm clears. */
+    long resumeBytes() {
+        return alarmBytes() - alarmBytes() / 10;
+    }
+
+    /** How far large messages on the heap may exceed the budget, such as those in records of version 1. */
+    long overshootBytes() {
+        return budgetBytes / 8;
+    }
+
+    public long maxUsedBytes() {
+        return Math.min(budgetBytes, Long.MAX_VALUE - overshootBytes()) + overshootBytes();
+    }
+
+    // ---- the working set
+
+    /** The ready messages that all queues keep in memory. */
+    long residentBytes() {
+        return budgetBytes / 4;
+    }
+
+    /** The input that all sessions buffer outside queues. {@link InputBudget} bounds the excess. */
+    long bufferedInputBytes() {
+        return budgetBytes / 8;
+    }
+
+    /** Concurrent journal reads. A larger read runs alone. */
+    long journalReadBytes() {
+        return budgetBytes / 8;
+    }
+
+    /** The chunks that have been read ahead of consumers. */
+    long chunkReadBytes() {
+        return budgetBytes / 16;
+    }
+
+    /** The conversions of large bodies. The minimum lets one run. */
+    long conversionBytes() {
+        return Math.max(MIN_CONVERSION_BYTES, budgetBytes / 4);
+    }
+
+    /** The messages that one transaction keeps in memory. */
+    public long residentTransactionBytes() {
+        return budgetBytes / 16;
+    }
+
+    // ---- memory that paging cannot free
+
+    /** The limit on the memory that all large transactions together cannot page out. */
+    long unpageableTransactionBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** All XA branches, including the messages that ended and prepared branches keep in memory. */
+    long xaBytes() {
+        return budgetBytes / 4;
+    }
+
+    /** The entries of all unacknowledged messages. */
+    long unackedEntryBytes() {
+        return Math.max(MIN_UNACKED_ENTRY_BYTES, budgetBytes / 2);
+    }
+
+    /** Unsent deliveries up to {@link MemoryBudget#LARGE_BYTES}. */
+    long unsentModerateBytes() {
+        return budgetBytes / 2;
+    }
+
+    /** Larger unsent deliveries. */
+    long unsentHugeBytes() {
+        return budgetBytes / 4 * 3;
+    }
+
+    // ---- shares during an alarm
+
+    /** Transactions that hold fewer bytes together do not sustain an alarm. */
+    public long significantTransactionBytes() {
+        return budgetBytes / 16;
+    }
+
+    /** The input that one session may buffer. It exceeds the fair share, which a blocked session cannot release. */
+    public long sessionInputShareBytes() {
+        return budgetBytes / 4;
+    }
+
+    // ---- in addition to the budget
+
+    /** The heap that messages and both caches of duplicate IDs can use together. */
+    public long worstCaseBytes() {
+        return maxUsedBytes() + 2 * duplicateIdCacheBytes();
+    }
+
+    /** The size of each of the two caches of duplicate IDs. */
+    public long duplicateIdCacheBytes() {
+        return Math.min(MAX_DUPLICATE_ID_CACHE_BYTES, budgetBytes / 16);
+    }
+
+    /** The search indexes of all queues, which are a part of the heap's reserve. */
+    long searchIndexBytes() {
+        return budgetBytes / 16;
+    }
+}

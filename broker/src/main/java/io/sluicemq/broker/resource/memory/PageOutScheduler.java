@@ -1,0 +1,80 @@
+package io.sluicemq.broker.resource.memory;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.paging.PageOutBudget;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+
+/**
+ * Pages out one loop's queues that exceed their memory share, a bounded amount per iteration. Owned by that loop.
+ *
+ * <p>A queue that finds no journal capacity waits apart from the others, whose messages may need no write.
+ *
+ * <p>Invariant: while a queue is pending or waiting, a run is scheduled or a capacity event will follow.
+ */
+@LoopOwned
+public final class PageOutScheduler implements Runnable {
+
+    private final Loop loop;
+    private final SequencedSet<Queue> pending = new LinkedHashSet<>();
+    private final SequencedSet<Queue> awaitingJournal = new LinkedHashSet<>();
+    private boolean scheduled;
+    private boolean journalFull;
+
+    PageOutScheduler(Loop loop) {
+        this.loop = loop;
+    }
+
+    public void add(Queue queue) {
+        if (!awaitingJournal.contains(queue)) {
+            pending.add(queue);
+            schedule();
+        }
+    }
+
+    /** Largest first, so that small queues can stay in memory if that frees enough. */
+    void addLargestFirst(Collection<Queue> queues) {
+        queues.stream().filter(Queue::needsPageOut)
+                .sorted(Comparator.comparingLong((Queue each) -> each.gauges().residentBytes()).reversed())
+                .forEach(this::add);
+    }
+
+    public void onJournalCapacity() {
+        journalFull = false;
+        schedule();
+    }
+
+    private boolean hasWork() {
+        return !pending.isEmpty() || (!journalFull && !awaitingJournal.isEmpty());
+    }
+
+    private void schedule() {
+        if (!scheduled && hasWork()) {
+            scheduled = true;
+            loop.execute(this);
+        }
+    }
+
+    @Override
+    public void run() {
+        scheduled = false;
+        PageOutBudget slice = new PageOutBudget();
+        while (hasWork() && !slice.isExhausted()) {
+            SequencedSet<Queue> queues = pending.isEmpty() ? awaitingJournal : pending;
+            Queue queue = queues.getFirst();
+            // A queue at its share of the disk must not keep the others waiting. It is added again below its share.
+            if (queue.pageOut(slice) || (slice.isJournalFull() && queue.disk().isLimited())) {
+                queues.remove(queue);
+            } else if (slice.isJournalFull()) {
+                pending.remove(queue);
+                awaitingJournal.add(queue);
+                journalFull = true;
+            }
+        }
+        schedule();
+    }
+}

@@ -1,0 +1,211 @@
+package io.sluicemq.broker.resource.memory;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
+import java.util.ArrayDeque;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Limits the memory of large deliveries that have not reached their sockets, which paging cannot free. Owned by the
+ * first loop; its public methods may be called on any loop.
+ *
+ * <p>A journal read of large messages waits until it fits into its size class, or the class is empty. There are two
+ * classes, so that one huge message does not delay moderate ones. While a read or a publisher waits, connections that
+ * hold memory of that class and do not read are closed, so the wait always ends.
+ */
+@LoopOwned
+public final class UnsentMessageBudget {
+
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** The number of checks for which a huge read waits for page-outs. */
+    private static final int MAX_PAGE_OUT_CHECKS = 5;
+
+    /** The connection for which content is held. */
+    public interface Receiver {
+
+        /**
+         * Closes the connection if it has stalled. May be called on any loop.
+         *
+         * @param continued whether it has held the same content, with others waiting, since the previous call
+         */
+        void checkProgress(boolean continued);
+    }
+
+    private record PendingRead(long bytes, Runnable start) {}
+
+    private static final class SizeClass {
+        final long maxBytes;
+        final ArrayDeque<PendingRead> waiting = new ArrayDeque<>();
+        long usedBytes;
+        int checksWithoutRead;
+
+        SizeClass(long maxBytes) {
+            this.maxBytes = maxBytes;
+        }
+    }
+
+    /** One array, which any number of connections may hold. */
+    private static final class HeldContent {
+        final long bytes;
+        int holds;
+        /** Holds for which a queue counts the message; without any, it is charged to message memory here. */
+        int retainedHolds;
+
+        HeldContent(long bytes) {
+            this.bytes = bytes;
+        }
+
+        long chargedBytes() {
+            return holds > 0 && retainedHolds == 0 ? bytes : 0;
+        }
+    }
+
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
+    private final Loop home;
+    private final SizeClass moderate;
+    private final SizeClass huge;
+    private final Map<byte[], HeldContent> contents = new IdentityHashMap<>();
+    private final Set<Hold> holds = new LinkedHashSet<>();
+    private final OneShotTimer timer;
+
+    UnsentMessageBudget(LoopMemoryTracker memory, LoopCounters counters) {
+        this.memory = memory;
+        this.counters = counters;
+        this.home = memory.loop;
+        this.timer = new OneShotTimer(home);
+        this.moderate = new SizeClass(memory.budget().limits().unsentModerateBytes());
+        this.huge = new SizeClass(memory.budget().limits().unsentHugeBytes());
+    }
+
+    private SizeClass sizeClass(long bytes) {
+        return bytes > MemoryBudget.LARGE_BYTES ? huge : moderate;
+    }
+
+    /**
+     * Accounts for unsent content. Neither this call nor the release re-enters the caller.
+     *
+     * @param receiver null if the hold ends without a client's help
+     * @param retained whether a queue counts the message in message memory meanwhile
+     */
+    public OutputHold hold(@Nullable Receiver receiver, byte[] content, long bytes, boolean retained) {
+        if (bytes < OutputHold.MIN_BYTES) {
+            return OutputHold.NONE;
+        }
+        Hold hold = new Hold(receiver, content, bytes, retained);
+        home.execute(() -> hold.count(1));
+        return () -> home.execute(() -> hold.count(-1));
+    }
+
+    private final class Hold {
+        final @Nullable Receiver receiver;
+        final byte[] array;
+        final long bytes;
+        final boolean retained;
+        boolean sampled;
+
+        Hold(@Nullable Receiver receiver, byte[] array, long bytes, boolean retained) {
+            this.receiver = receiver;
+            this.array = array;
+            this.bytes = bytes;
+            this.retained = retained;
+        }
+
+        void count(int delta) {
+            HeldContent content = contents.computeIfAbsent(array, key -> new HeldContent(bytes));
+            long before = content.chargedBytes();
+            if (content.holds == 0 || content.holds + delta == 0) {
+                sizeClass(content.bytes).usedBytes += delta * content.bytes;
+                counters.add(Counter.UNSENT_BYTES, delta * content.bytes);
+            }
+            content.holds += delta;
+            content.retainedHolds += retained ? delta : 0;
+            if (content.holds == 0) {
+                contents.remove(array);
+            }
+            if (delta < 0) {
+                holds.remove(this);
+            } else if (receiver != null) {
+                holds.add(this);
+            }
+            long after = content.chargedBytes();
+            memory.adjust(after - before, MemoryBudget.largePart(after) - MemoryBudget.largePart(before));
+            startReads();
+        }
+    }
+
+    /** Runs {@code start} on {@code here} when the read is admitted. {@link #onReadCompleted} must follow. */
+    public void admitRead(Loop here, long bytes, Runnable start) {
+        home.execute(() -> {
+            sizeClass(bytes).waiting.add(new PendingRead(bytes, () -> here.execute(start)));
+            counters.increment(Counter.WAITING_READS);
+            startReads();
+        });
+    }
+
+    /** Call after dispatching the messages that were read, so that their holds are counted first. */
+    public void onReadCompleted(long bytes) {
+        home.execute(() -> {
+            sizeClass(bytes).usedBytes -= bytes;
+            startReads();
+        });
+    }
+
+    /** Admits the reads that fit, and starts the stall timeout if anyone waits. */
+    void startReads() {
+        startReads(moderate);
+        if (!memory.budget().isExceededByLargeMessages()) {
+            startReads(huge);
+        }
+        if (!timer.isPending() && (isContended(moderate) || isContended(huge))) {
+            timer.start(CHECK_INTERVAL_NANOS, this::onTimeout);
+        }
+    }
+
+    private void startReads(SizeClass size) {
+        while (!size.waiting.isEmpty()
+                && (size.usedBytes == 0 || size.usedBytes + size.waiting.peek().bytes <= size.maxBytes)) {
+            PendingRead next = size.waiting.poll();
+            counters.decrement(Counter.WAITING_READS);
+            size.checksWithoutRead = 0;
+            size.usedBytes += next.bytes;
+            next.start.run();
+        }
+    }
+
+    private boolean isContended(SizeClass size) {
+        return !size.waiting.isEmpty() || size.usedBytes > size.maxBytes && memory.budget().delaysPublishers();
+    }
+
+    private void onTimeout() {
+        checkReceivers();
+        if (!huge.waiting.isEmpty() && ++huge.checksWithoutRead >= MAX_PAGE_OUT_CHECKS) {
+            startReads(huge); // on a full disk, only consumption frees memory
+        }
+        startReads();
+    }
+
+    private void checkReceivers() {
+        Map<Receiver, Boolean> continued = new LinkedHashMap<>();
+        for (Hold hold : holds) {
+            boolean contended = isContended(sizeClass(requireNonNull(contents.get(hold.array)).bytes));
+            if (contended) {
+                continued.merge(hold.receiver, hold.sampled, Boolean::logicalOr);
+            }
+            hold.sampled = contended;
+        }
+        continued.forEach(Receiver::checkProgress);
+    }
+}

@@ -1,0 +1,106 @@
+package io.sluicemq.broker.settings.options;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.broker.settings.options.QueueOptions.InvalidQueueArgumentException;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the arguments of a queue declaration, checking their types and ranges. */
+record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Object> values) {
+
+    /** About 100 years, which timers can still represent. */
+    static final long MAX_MILLIS = 3_155_760_000_000L;
+
+    boolean has(String name) {
+        return values.get(name) != null;
+    }
+
+    InvalidQueueArgumentException invalid(String name, String reason) {
+        return new InvalidQueueArgumentException(
+                new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
+    }
+
+    String text(String name, String fallback) throws InvalidQueueArgumentException {
+        return Objects.requireNonNullElse(text(name), fallback);
+    }
+
+    @Nullable
+    String text(String name) throws InvalidQueueArgumentException {
+        Object value = values.get(name);
+        if (value == null) {
+            return null;
+        }
+        if (value instanceof CharSequence text) {
+            return text.toString();
+        }
+        throw invalid(name, "expected a string, got '" + value + "'");
+    }
+
+    String oneOf(String name, String fallback, String... allowed) throws InvalidQueueArgumentException {
+        String text = text(name, fallback);
+        for (String each : allowed) {
+            if (each.equals(text)) {
+                return text;
+            }
+        }
+        throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
+    }
+
+    @Nullable
+    MessageFilter filter(String name, @Nullable Function<String, @Nullable MessageFilter> filters)
+            throws InvalidQueueArgumentException {
+        String text = text(name);
+        if (text == null) {
+            return null;
+        }
+        if (filters == null) {
+            throw invalid(name, "selectors are not enabled on this broker");
+        }
+        try {
+            return filters.apply(text);
+        } catch (IllegalArgumentException e) {
+            throw invalid(name, String.valueOf(e.getMessage()));
+        }
+    }
+
+    @Nullable
+    String identity(String name) throws InvalidQueueArgumentException {
+        String identity = text(name);
+        if (identity != null && identity.isEmpty()) {
+            throw invalid(name, "expected a client ID, got ''");
+        }
+        return identity;
+    }
+
+    boolean flag(String name) throws InvalidQueueArgumentException {
+        Object value = values.get(name);
+        if (value == null) {
+            return false;
+        }
+        if (value instanceof Boolean flag) {
+            return flag;
+        }
+        throw invalid(name, "expected a boolean, got '" + value + "'");
+    }
+
+    long number(String name, long fallback, long min, long max) throws InvalidQueueArgumentException {
+        Object value = values.get(name);
+        if (value == null) {
+            return fallback;
+        }
+        if (!(value instanceof Number number) || value instanceof Double || value instanceof Float) {
+            throw invalid(name, "expected an integer, got '" + value + "'");
+        }
+        long given = number.longValue();
+        if (given < min || given > max) {
+            throw invalid(
+                    name,
+                    "expected " + min + (max == Long.MAX_VALUE ? " or more" : " to " + max) + ", got " + given);
+        }
+        return given;
+    }
+}

@@ -1,0 +1,302 @@
+package io.sluicemq.broker.settings.options;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageProperties;
+import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import java.util.Map;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The validated options of a queue declaration. Supported arguments:
+ *
+ * <pre>
+ * x-message-ttl              milliseconds, 0 or more     time to live of ready messages
+ * x-expires                  milliseconds, 1 or more     deletes the queue after this time unused
+ * x-max-length               messages, 0 or more         limit on ready messages
+ * x-max-length-bytes         body bytes, 0 or more       limit on ready messages
+ * x-overflow                 drop-head (default), reject-publish, reject-publish-dlx
+ * x-dead-letter-exchange     name                        receives expired, rejected and overflowing messages
+ * x-dead-letter-routing-key  key                         replaces their routing key; requires the exchange
+ * x-dead-letter-strategy     at-most-once (default), at-least-once
+ * x-expiry-address           queue name                  receives expired messages instead
+ * x-max-priority             0 to 255                    highest distinct priority
+ * x-single-active-consumer   boolean                     delivers to one consumer until it ends
+ * x-delivery-limit           negative for unlimited      redeliveries before a message is dead-lettered
+ * x-last-value-key           header name                 keeps only the newest ready message for each value
+ * x-non-destructive          boolean                     consumers receive copies, and the messages stay
+ * x-queue-type               classic, quorum, stream     the last two require a durable queue
+ * x-max-age                  an age such as 7D           retention of a stream; see {@link StreamArguments}
+ * x-queue-mode               default, lazy               ignored; paging is automatic
+ * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
+ * no-local                   boolean                     drops messages published by the owning connection
+ * x-filter                   selector                    only matching messages are routed to the queue
+ * x-no-local                 client ID                   messages from this client are not routed to the queue
+ * </pre>
+ *
+ * {@link ArgumentValidator} handles {@code x-consumer-timeout} and the unsupported arguments of other brokers.
+ * {@link QpidArguments} translates those of Qpid. Other arguments are stored but have no effect, as clients expect.
+ */
+public record QueueOptions(
+        boolean durable,
+        boolean exclusive,
+        boolean autoDelete,
+        boolean deletedWithConnection,
+        long messageTtlMillis,
+        long expiresMillis,
+        long maxMessages,
+        long maxBodyBytes,
+        OverflowPolicy overflow,
+        @Nullable String deadLetterExchange,
+        @Nullable String deadLetterRoutingKey,
+        @Nullable String expiryAddress,
+        int maxPriority,
+        boolean singleActiveConsumer,
+        long deliveryLimit,
+        boolean quorum,
+        boolean stream,
+        long maxAgeMillis,
+        RedeliveryBackoff redelivery,
+        boolean noLocal,
+        @Nullable MessageFilter filter,
+        @Nullable String noLocalIdentity,
+        boolean deadLettersAtLeastOnce,
+        @Nullable String groupHeader,
+        boolean sharedGroups,
+        @Nullable String lastValueKey,
+        boolean nonDestructive,
+        int priorityOffset,
+        boolean usesDefaultDeadLetterQueue) {
+
+    /** The value of a numeric option that is not set. */
+    public static final long NONE = -1;
+
+    /** Receives the poison messages of queues that have no dead-letter destination, as in ActiveMQ. */
+    public static final String POISON_QUEUE = "ActiveMQ.DLQ";
+
+    /** Receives the failed messages of auto-created queues and subscriptions that have no dead-letter destination. */
+    public static final String DEFAULT_DEAD_LETTER_QUEUE = "DLQ";
+
+    // The broker adds these arguments when it creates a queue, because they cannot change while it holds messages.
+    public static final String DEFAULT_LAST_VALUE_KEY = "x-default-last-value-key";
+    public static final String DEFAULT_NON_DESTRUCTIVE = "x-default-non-destructive";
+    public static final String PRIORITY_OFFSET = "x-priority-offset";
+
+    /** A declared limit that is never reached; unlike {@link #NONE}, it overrides the defaults. */
+    private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
+
+    private static final String DEFAULT_EXCHANGE = "";
+
+    public enum OverflowPolicy {
+        /** Drops the oldest message of the lowest priority. */
+        DROP_HEAD,
+        /** Rejects the new message. */
+        REJECT_PUBLISH,
+        /** Rejects and dead-letters the new message. */
+        REJECT_PUBLISH_DLX
+    }
+
+    /** Returns the options that the queue has with the valid arguments that policies and address settings add. */
+    public QueueOptions withArguments(QueueSpec spec, Map<String, @Nullable Object> arguments,
+            RedeliveryBackoff backoff, boolean defaultQueue) {
+        try {
+            return arguments.equals(spec.arguments()) && backoff.equals(redelivery) && !defaultQueue
+                    ? this
+                    : parse(new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments),
+                            "", _ -> filter, filter, backoff, defaultQueue);
+        } catch (InvalidQueueArgumentException e) {
+            throw new IllegalStateException("a validated policy is invalid: " + e.error(), e);
+        }
+    }
+
+    /** Returns the index of the queue's priority level that holds messages of a priority. */
+    public int levelOf(int priority) {
+        return Math.clamp(priority - priorityOffset, 0, maxPriority);
+    }
+
+    /** Returns whether the queue filters messages in addition to its bindings. */
+    public boolean isSelective() {
+        return filter != null || noLocalIdentity != null;
+    }
+
+    /**
+     * Applies the filters during routing, on any loop.
+     *
+     * @param publisher the client ID; null for a dead-lettered message
+     */
+    public boolean accepts(MessageProperties properties, @Nullable String publisher) {
+        return (noLocalIdentity == null || !noLocalIdentity.equals(publisher)) && properties.satisfy(filter);
+    }
+
+    public boolean hasDeliveryLimit() {
+        return deliveryLimit != NONE && deliveryLimit != UNLIMITED_DELIVERIES;
+    }
+
+    /** Returns whether the queue has a dead-letter exchange or expiry address. */
+    public boolean deadLetters() {
+        return deadLetterExchange != null || expiryAddress != null;
+    }
+
+    /** Returns whether messages removed for this reason are dead-lettered. */
+    public boolean deadLetters(DeadLetterEvent.Reason reason) {
+        return deadLetterExchange != null || targetQueue(reason) != null;
+    }
+
+    /** Returns the target exchange for this reason; null if messages are dropped. */
+    public @Nullable String deadLetterExchange(DeadLetterEvent.Reason reason) {
+        return targetQueue(reason) != null ? DEFAULT_EXCHANGE : deadLetterExchange;
+    }
+
+    /** Returns the routing key for this reason; null to keep the original. */
+    public @Nullable String deadLetterRoutingKey(DeadLetterEvent.Reason reason) {
+        return targetQueue(reason) instanceof String queue ? queue : deadLetterRoutingKey;
+    }
+
+    /** Returns whether dead letters with this reason wait for a target that is missing or full. */
+    public boolean deadLettersAtLeastOnce(DeadLetterEvent.Reason reason) {
+        return deadLettersAtLeastOnce || reason != DeadLetterEvent.Reason.EXPIRED && targetQueue(reason) != null;
+    }
+
+    /** Returns the queue that replaces the dead-letter exchange for this reason, or null. */
+    private @Nullable String targetQueue(DeadLetterEvent.Reason reason) {
+        return switch (reason) {
+            case EXPIRED -> expiryAddress;
+            case POISONED -> POISON_QUEUE;
+            case REJECTED, DELIVERY_LIMIT -> usesDefaultDeadLetterQueue ? DEFAULT_DEAD_LETTER_QUEUE : null;
+            case MAX_LENGTH -> null;
+        };
+    }
+
+    public boolean rejectsOverflow() {
+        return overflow != OverflowPolicy.DROP_HEAD && (maxMessages != NONE || maxBodyBytes != NONE);
+    }
+
+    public static final class InvalidQueueArgumentException extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        private final transient BrokerError error;
+
+        InvalidQueueArgumentException(BrokerError error) {
+            super(error.toString(), null, false, false);
+            this.error = error;
+        }
+
+        public BrokerError error() {
+            return error;
+        }
+    }
+
+    /** Parses a declaration without selector support; {@code x-filter} is rejected. */
+    public static QueueOptions parse(QueueSpec spec, String virtualHost) throws InvalidQueueArgumentException {
+        return parse(spec, virtualHost, null);
+    }
+
+    /**
+     * Parses a declaration.
+     *
+     * @param filters the selector parser, or null; returns null for match-all, throws IllegalArgumentException
+     * @throws InvalidQueueArgumentException if an argument has the wrong type, is out of range or contradicts another
+     */
+    public static QueueOptions parse(QueueSpec spec, String virtualHost, @Nullable Function<String,
+            @Nullable MessageFilter> filters)
+            throws InvalidQueueArgumentException {
+        MessageFilter bridgeFilter =
+                BridgeQueueSpec.linkOf(spec) instanceof String link ? new BridgeQueueFilter(link) : null;
+        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET, false);
+    }
+
+    /** @param filter replaces {@code x-filter}, unless it is null */
+    private static QueueOptions parse(
+            QueueSpec spec, String virtualHost, @Nullable Function<String, @Nullable MessageFilter> filters,
+            @Nullable MessageFilter filter,
+            RedeliveryBackoff redelivery, boolean defaultQueue) throws InvalidQueueArgumentException {
+        ArgumentReader declared = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
+        // These arguments must be valid even if an alias overrides them.
+        overflow(declared);
+        maxPriority(declared);
+        deliveryLimit(declared);
+        QpidArguments qpid = QpidArguments.parse(spec, declared);
+        ArgumentReader in = qpid.standard();
+        String type = in.text("x-queue-type", "classic");
+        switch (type) {
+            case "classic" -> {}
+            case "quorum" -> {
+                if (!spec.durable() || spec.exclusive() || spec.autoDelete()) {
+                    throw in.invalid("x-queue-type", "a quorum queue must be durable, not exclusive, not auto-delete");
+                }
+            }
+            case "stream" -> StreamArguments.check(spec, qpid);
+            default -> throw in.invalid("x-queue-type", "unknown queue type '" + type + "'");
+        }
+        in.oneOf("x-queue-mode", "default", "default", "lazy");
+
+        String deadLetterExchange = in.text("x-dead-letter-exchange");
+        String deadLetterRoutingKey = in.text("x-dead-letter-routing-key");
+        if (deadLetterRoutingKey != null && deadLetterExchange == null) {
+            throw in.invalid("x-dead-letter-routing-key", "routing_key_but_no_dlx_defined");
+        }
+        // Its consumers count as browsers, whose departure does not delete a queue.
+        if (in.flag("x-non-destructive") && qpid.autoDelete()) {
+            throw in.invalid("x-non-destructive", "a non-destructive queue cannot be auto-delete");
+        }
+
+        return new QueueOptions(
+                spec.durable(),
+                qpid.exclusive(),
+                qpid.autoDelete(),
+                qpid.deletedWithConnection(),
+                in.number("x-message-ttl", NONE, 0, ArgumentReader.MAX_MILLIS),
+                in.number("x-expires", NONE, 1, ArgumentReader.MAX_MILLIS),
+                in.number("x-max-length", NONE, 0, Long.MAX_VALUE),
+                in.number("x-max-length-bytes", NONE, 0, Long.MAX_VALUE),
+                overflow(in),
+                deadLetterExchange,
+                deadLetterRoutingKey,
+                in.text("x-expiry-address"),
+                maxPriority(in),
+                in.flag("x-single-active-consumer"),
+                deliveryLimit(in),
+                type.equals("quorum"),
+                spec.isStream(),
+                spec.isStream() ? StreamArguments.maxAgeMillis(in) : NONE,
+                redelivery,
+                in.flag("no-local"),
+                filter == null ? in.filter("x-filter", filters) : filter,
+                in.identity("x-no-local"),
+                "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
+                qpid.groupHeader(),
+                qpid.sharedGroups(),
+                in.text(in.has("x-last-value-key") ? "x-last-value-key" : DEFAULT_LAST_VALUE_KEY),
+                in.flag(in.has("x-non-destructive") ? "x-non-destructive" : DEFAULT_NON_DESTRUCTIVE),
+                (int) in.number(PRIORITY_OFFSET, 0, 0, 255),
+                defaultQueue);
+    }
+
+    private static OverflowPolicy overflow(ArgumentReader in) throws InvalidQueueArgumentException {
+        return switch (in.oneOf("x-overflow", "drop-head", "drop-head", "reject-publish", "reject-publish-dlx")) {
+            case "reject-publish" -> OverflowPolicy.REJECT_PUBLISH;
+            case "reject-publish-dlx" -> OverflowPolicy.REJECT_PUBLISH_DLX;
+            default -> OverflowPolicy.DROP_HEAD;
+        };
+    }
+
+    private static int maxPriority(ArgumentReader in) throws InvalidQueueArgumentException {
+        return (int) in.number("x-max-priority", 0, 0, 255);
+    }
+
+    private static long deliveryLimit(ArgumentReader in) throws InvalidQueueArgumentException {
+        long limit = in.number("x-delivery-limit", NONE, Long.MIN_VALUE, Long.MAX_VALUE);
+        return limit < 0 && in.has("x-delivery-limit") ? UNLIMITED_DELIVERIES : limit;
+    }
+
+    /** Checks a client's declaration. Recovery does not, because earlier versions stored any value. */
+    public static void checkDeadLetterStrategy(QueueSpec spec, String virtualHost)
+            throws InvalidQueueArgumentException {
+        new ArgumentReader(spec.name(), virtualHost, spec.arguments())
+                .oneOf("x-dead-letter-strategy", "at-most-once", "at-most-once", "at-least-once");
+    }
+}

@@ -1,8 +1,0 @@
-/**
- * Records and reads message histories. Each history is a stream of messages, which shares their journal records with
- * their queues, and a stream of event blocks. Start at {@link io.sluicemq.broker.trace.HistoryRecorder}.
- */
-@NullMarked
-package io.sluicemq.broker.trace;
-
-import org.jspecify.annotations.NullMarked;
