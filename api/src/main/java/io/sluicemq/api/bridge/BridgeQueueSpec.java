@@ -3,7 +3,7 @@ package io.sluicemq.api.bridge;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.WildcardPattern;
 import java.util.Objects;
@@ -42,7 +42,7 @@ public record BridgeQueueSpec(
 
     /** Returns the link that owns a queue, or null for an ordinary queue. */
     public static @Nullable String linkOf(TopologyOperations.QueueSpec queue) {
-        return queue.role() == QueueRole.LINK && queue.arguments().get(ARGUMENT) instanceof CharSequence link
+        return queue.kind() == QueueKind.LINK && queue.arguments().get(ARGUMENT) instanceof CharSequence link
                 ? link.toString()
                 : null;
     }

@@ -25,7 +25,7 @@ public record Ownership(Kind kind, @Nullable String user, @Nullable ConnectionId
         SUBSCRIPTION,
         /** A destination for replies: anyone who knows its name may send to it. */
         TEMPORARY,
-        /** A queue of the broker itself, which only operators read. Its {@link QueueRole} says what it is for. */
+        /** A queue of the broker itself, which only operators read. Its {@link QueueKind} says what it is for. */
         INTERNAL
     }
 

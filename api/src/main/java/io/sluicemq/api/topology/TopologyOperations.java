@@ -133,7 +133,7 @@ public interface TopologyOperations {
     /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
     record QueueSpec(
             String name, boolean durable, boolean exclusive, boolean autoDelete,
-            Map<String, @Nullable Object> arguments, QueueRole role) {
+            Map<String, @Nullable Object> arguments, QueueKind kind) {
 
         /**
          * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
@@ -155,10 +155,17 @@ public interface TopologyOperations {
         /** Boolean argument that makes a queue an anycast queue of its {@link #address}. */
         public static final String ANYCAST = "core.anycast";
 
-        /** Declares a queue with the role {@link QueueRole#CLIENT}. */
+        /** The {@link #TYPE} argument decides between the kinds that clients declare. */
+        public QueueSpec {
+            if (kind.isDeclaredByClients()) {
+                kind = "stream".equals(Objects.toString(arguments.get(TYPE))) ? QueueKind.STREAM : QueueKind.CLIENT;
+            }
+        }
+
+        /** Declares a client's queue or stream. */
         public QueueSpec(String name, boolean durable, boolean exclusive, boolean autoDelete,
                 Map<String, @Nullable Object> arguments) {
-            this(name, durable, exclusive, autoDelete, arguments, QueueRole.CLIENT);
+            this(name, durable, exclusive, autoDelete, arguments, QueueKind.CLIENT);
         }
 
         /** Returns the queue type. */
@@ -191,7 +198,7 @@ public interface TopologyOperations {
         public QueueSpec with(String argument, Object value) {
             Map<String, @Nullable Object> all = new HashMap<>(arguments);
             all.put(argument, value);
-            return new QueueSpec(name, durable, exclusive, autoDelete, all, role);
+            return new QueueSpec(name, durable, exclusive, autoDelete, all, kind);
         }
     }
 

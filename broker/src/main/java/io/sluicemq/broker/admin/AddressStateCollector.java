@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -86,7 +86,7 @@ public record AddressStateCollector(
                 ? named(filter.name(), filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
                         context.loop, () -> context.queues, BatchedLoopQuery.QUEUES,
-                        queue -> queue.role() == QueueRole.HISTORY ? null : queueAccount(queue, filter))));
+                        queue -> queue.kind() == QueueKind.HISTORY ? null : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, filter::includes));
         }

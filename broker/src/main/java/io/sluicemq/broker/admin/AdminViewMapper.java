@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.message.ConnectionIdentity;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
@@ -59,7 +59,7 @@ final class AdminViewMapper {
         QueueStatistics stats = queue.gauges().statistics();
         CapacityAccount account = queue.account();
         List<CapacityRequest> tickets = account.hasWaiters() ? account.gate().tickets() : List.of();
-        boolean deferral = queue.role() == QueueRole.DEFERRAL;
+        boolean deferral = queue.kind() == QueueKind.DEFERRAL;
         // A listing calls this on the event loop for every queue, and few of them have waiters.
         long deferred = tickets.isEmpty() ? 0 : BlockedProducerGate.deferredMessages(tickets);
         int blocked = tickets.isEmpty() ? 0 : (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count();

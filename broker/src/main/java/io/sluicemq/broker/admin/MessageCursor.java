@@ -9,7 +9,7 @@ import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.MessageScan;
@@ -80,7 +80,7 @@ final class MessageCursor {
         }
         queue = queue == null ? found : queue;
         QueueProxy scanned = deferral.isEmpty() ? queue : session.host().table().queue(deferral);
-        if (scanned == null || (scanned != queue && scanned.queue().role() != QueueRole.DEFERRAL)) {
+        if (scanned == null || (scanned != queue && scanned.queue().kind() != QueueKind.DEFERRAL)) {
             nextDeferralQueue(new Slice(List.of(), 0, 0, null, 0, null), then);
             return;
         }

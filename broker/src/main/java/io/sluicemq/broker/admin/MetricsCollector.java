@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
 import io.sluicemq.api.admin.MetricsSnapshot.QueueMetrics;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ResourceAlarmView;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -48,7 +48,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     QueueSample sample(QueueDescriptor info, Queue queue) {
         boolean awaitsConsumers =
                 !queue.options().nonDestructive() && !queue.options().stream()
-                        && queue.role().has(QueueRole.Rule.ADDRESS_SETTINGS);
+                        && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
         int readPeriod = 1 + contexts[queue.loop().index()].queues.size() / AGE_READS_PER_LOOP;
         long oldest = awaitsConsumers
                 ? queue.gauges().sampleOldestMillis(readPeriod, Objects.hash(info.virtualHost(), info.name()))

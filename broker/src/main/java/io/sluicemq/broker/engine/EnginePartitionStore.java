@@ -5,7 +5,7 @@ import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -118,7 +118,7 @@ record EnginePartitionStore(
     private static @Nullable String describeMessages(Queue queue) {
         QueueGauges gauges = queue.gauges();
         long count = (long) gauges.ready() + gauges.unsettled() + gauges.delayed() + gauges.pendingDeadLetters();
-        return count == 0 || queue.role() == QueueRole.HISTORY
+        return count == 0 || queue.kind() == QueueKind.HISTORY
                 ? null
                 : "queue '" + queue.name() + "' has " + CountFormat.format(count, "message");
     }

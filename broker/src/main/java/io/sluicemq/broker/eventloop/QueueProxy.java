@@ -9,7 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -46,7 +46,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** Returns false for the stream of a history, which must not receive a client's message by its name. */
     public boolean isRoutable() {
-        return queue.role() != QueueRole.HISTORY;
+        return queue.kind() != QueueKind.HISTORY;
     }
 
     /** Returns whether every shard of the virtual host has a partition of the queue. */

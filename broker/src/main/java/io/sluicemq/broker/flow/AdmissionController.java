@@ -5,7 +5,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -183,7 +183,7 @@ public final class AdmissionController {
     /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
     private @Nullable BlockedReason alarmOrRateLimit(AdmissionRequest request) {
         boolean deferred = deferrer != null
-                && Arrays.stream(request.targets()).anyMatch(target -> target.queue().role() == QueueRole.DEFERRAL);
+                && Arrays.stream(request.targets()).anyMatch(target -> target.queue().kind() == QueueKind.DEFERRAL);
         if (!deferred && request.blockingAlarm() instanceof BlockedReason alarm) {
             request.cancelRateWait();
             return alarm;

@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -308,7 +308,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         } else if (admission.deferrer != null && request instanceof PublishDeferrer.Deferrable) {
             PublishDeferrer deferrer = admission.deferrer;
             long waited = loop.nanoTime() - request.sinceNanos();
-            timeoutTimer = account().role() == QueueRole.DEFERRAL
+            timeoutTimer = account().queueKind() == QueueKind.DEFERRAL
                     ? loop.schedule(Math.max(0, deferrer.delayNanos / 4 - waited), this::overdraw)
                     : loop.schedule(Math.max(0, deferrer.delayNanos - waited), () -> deferrer.onBlockedTooLong(this));
         }

@@ -2,7 +2,7 @@ package io.sluicemq.broker.flow;
 
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.history.HistoryRecorder;
@@ -44,7 +44,7 @@ public interface RoutingView {
         Set<QueueProxy> known = Set.of(routed);
         return MessageRouter.trace(table(), rules(), message, false).stream()
                 .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
-                .filter(each -> each.queue().role() == QueueRole.SESSION && !known.contains(each))
+                .filter(each -> each.queue().kind() == QueueKind.SESSION && !known.contains(each))
                 .toList();
     }
 }

@@ -13,7 +13,7 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Will;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
@@ -458,7 +458,7 @@ public final class ClientSessionRegistry {
             }
         }
         host.table().queues().stream().map(QueueProxy::spec)
-                .filter(queue -> queue.role() == QueueRole.SESSION && !used.contains(queue.name()))
+                .filter(queue -> queue.kind() == QueueKind.SESSION && !used.contains(queue.name()))
                 .forEach(queue -> deleteQueue(queue.name(), () -> {}));
     }
 }

@@ -10,7 +10,7 @@ import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -197,7 +197,7 @@ public final class DeclarationPlan {
                 spec.arguments()) instanceof BrokerError error) {
             return error;
         } else if (!spec.toExchange() && existing.queue(destination) instanceof QueueProxy queue
-                && !queue.spec().role().has(QueueRole.Rule.BINDINGS)) {
+                && !queue.spec().kind().has(QueueKind.Rule.BINDINGS)) {
             return reserved(kind, destination);
         }
         Binding binding;

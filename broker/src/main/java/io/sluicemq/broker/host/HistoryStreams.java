@@ -2,7 +2,7 @@ package io.sluicemq.broker.host;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
@@ -58,7 +58,7 @@ public final class HistoryStreams implements TopologyListener {
     }
 
     private static boolean isStream(QueueProxy queue) {
-        return queue.queue().role() == QueueRole.HISTORY;
+        return queue.queue().kind() == QueueKind.HISTORY;
     }
 
     private HistoryRecorder recorder() {

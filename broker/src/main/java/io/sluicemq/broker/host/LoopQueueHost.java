@@ -2,7 +2,7 @@ package io.sluicemq.broker.host;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
@@ -99,7 +99,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
-        return queue.role().has(QueueRole.Rule.TOPIC_ACCOUNTS)
+        return queue.kind().has(QueueKind.Rule.TOPIC_ACCOUNTS)
                 && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
                         ? accounts.accountOf(queue)
                         : null;
@@ -112,7 +112,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public void onRemoved(Queue queue) {
-        context.counters.add(Counter.QUEUES, queue.role() == QueueRole.HISTORY ? 0 : -1);
+        context.counters.add(Counter.QUEUES, queue.kind() == QueueKind.HISTORY ? 0 : -1);
         context.queues.remove(queue);
         context.disk.remove(queue);
         context.memory.holders().onRemoved(queue);

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -174,10 +174,10 @@ public final class PartitionRules {
             TopologyWriter.@Nullable InitialBinding bound) {
         if (!isPartitioned()) {
             return null;
-        } else if (queue.role() == QueueRole.RETAINED) {
+        } else if (queue.kind() == QueueKind.RETAINED) {
             return checkFeature("retained messages");
         } else if (ownership.is(Ownership.Kind.INTERNAL)) {
-            boolean collectsTopics = queue.role() == QueueRole.LINK && queue.durable();
+            boolean collectsTopics = queue.kind() == QueueKind.LINK && queue.durable();
             return collectsTopics
                     ? refuse(Kind.QUEUE, queue.name(), host.name(), "sending topics over a link",
                             "bind a queue to the topic and link that queue")

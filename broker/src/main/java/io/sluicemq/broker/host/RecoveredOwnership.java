@@ -1,7 +1,7 @@
 package io.sluicemq.broker.host;
 
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.recovery.RecoveredQueue;
@@ -15,7 +15,7 @@ final class RecoveredOwnership {
         QueueSpec spec = queue.spec();
         if (queue.ownership() instanceof Ownership recorded) {
             return recorded;
-        } else if (spec.role() == QueueRole.DEFERRAL || spec.role() == QueueRole.LINK) {
+        } else if (spec.kind() == QueueKind.DEFERRAL || spec.kind() == QueueKind.LINK) {
             return Ownership.INTERNAL;
         } else if (!spec.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)) {
             return Ownership.ORDINARY;

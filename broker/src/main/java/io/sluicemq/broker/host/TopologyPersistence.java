@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.placement.VirtualHostCopy;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -104,7 +104,7 @@ public final class TopologyPersistence {
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 restored.add(proxy);
-                if (queue.role() != QueueRole.HISTORY) {
+                if (queue.kind() != QueueKind.HISTORY) {
                     host.usage().queues().acquire();
                 }
                 writer.budget.restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),

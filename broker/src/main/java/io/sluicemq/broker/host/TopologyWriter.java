@@ -8,7 +8,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -407,7 +407,7 @@ public final class TopologyWriter {
                 name = QueueSpec.GENERATED_NAME_PREFIX + host.newName();
             } while (published.get().queue(name) != null);
         }
-        if (ReservedQueueNames.roleOf(name) != spec.role()) {
+        if (ReservedQueueNames.kindOf(name) != (spec.kind().isDeclaredByClients() ? QueueKind.CLIENT : spec.kind())) {
             response.failed(home.loop,
                     new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
             return;
@@ -415,7 +415,7 @@ public final class TopologyWriter {
         QueueProxy existing = published.get().queue(name);
         if (existing == null) {
             QueueSpec named = new QueueSpec(
-                    name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments(), spec.role());
+                    name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments(), spec.kind());
             if (published.get().clashOf(named) instanceof String clash) {
                 response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;
@@ -475,7 +475,7 @@ public final class TopologyWriter {
                 .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
             return;
         }
-        boolean counted = spec.role() != QueueRole.HISTORY;
+        boolean counted = spec.kind() != QueueKind.HISTORY;
         if (counted && !host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
@@ -544,7 +544,7 @@ public final class TopologyWriter {
     }
 
     private void releaseQuotas(QueueSpec queue, @Nullable String user) {
-        host.usage().queues().release(queue.role() == QueueRole.HISTORY ? 0 : 1);
+        host.usage().queues().release(queue.kind() == QueueKind.HISTORY ? 0 : 1);
         if (user != null) {
             host.queuesByUser().release(user);
         }

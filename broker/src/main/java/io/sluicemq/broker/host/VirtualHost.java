@@ -6,7 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -294,16 +294,16 @@ public final class VirtualHost implements RoutingView {
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        CapacityAccount parent = queue.role().has(QueueRole.Rule.HOST_ACCOUNT)
+        CapacityAccount parent = queue.kind().has(QueueKind.Rule.HOST_ACCOUNT)
                 ? account()
-                : queue.role() == QueueRole.DEFERRAL ? deferredAccount : null;
-        return newAccount(CapacityAccount.Kind.QUEUE, queue.role(), queue.name(), parent, loop,
+                : queue.kind() == QueueKind.DEFERRAL ? deferredAccount : null;
+        return newAccount(CapacityAccount.Kind.QUEUE, queue.kind(), queue.name(), parent, loop,
                 settings.get().limitsOf(queue));
     }
 
-    private CapacityAccount newAccount(CapacityAccount.Kind kind, @Nullable QueueRole role, String address,
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, @Nullable QueueKind queueKind, String address,
             @Nullable CapacityAccount parent, Loop loop, AddressLimits limits) {
-        CapacityAccount created = new CapacityAccount(kind, role, address, name, parent, loop, limits);
+        CapacityAccount created = new CapacityAccount(kind, queueKind, address, name, parent, loop, limits);
         created.gate().onRecall(() -> {
             for (LoopContext context : contexts) {
                 loop.send(context.loop, credits[context.loop.index()].recallTask(created));

@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.BacklogView.Finding;
 import io.sluicemq.api.admin.BacklogView.NextLimit;
 import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.BacklogTrend.Counts;
@@ -62,7 +62,7 @@ public final class BacklogAnalysis {
             return false;
         }
         return now.depth() > 0 && !queue.isRemoved() && !queue.options().nonDestructive()
-                && queue.role().has(QueueRole.Rule.ADDRESS_SETTINGS);
+                && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
     }
 
     /** Returns the number of ready and unacknowledged messages. */
@@ -154,7 +154,7 @@ public final class BacklogAnalysis {
 
     private @Nullable Finding withoutConsumers() {
         List<QueueConsumer> links = queue.consumers.all().stream().filter(each -> each.linkRule != null).toList();
-        if (links.stream().anyMatch(each -> !each.client().isShard()) || queue.role() == QueueRole.LINK) {
+        if (links.stream().anyMatch(each -> !each.client().isShard()) || queue.kind() == QueueKind.LINK) {
             return change.removed() > 0 && !isBehind()
                     ? null
                     : finding(BacklogCause.LINK, "the messages wait for a link to another broker", links);

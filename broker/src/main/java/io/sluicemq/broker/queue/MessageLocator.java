@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -127,7 +127,7 @@ final class MessageLocator {
         this.queue = queue;
         this.states = selection.states();
         this.takes = takes;
-        this.defers = queue.role() == QueueRole.DEFERRAL;
+        this.defers = queue.kind() == QueueKind.DEFERRAL;
         this.prefix = requireNonNull(queue.messageIdPrefix);
         this.endSequences = queue.ready.nextSequences();
         this.endArrivalOrder = queue.scheduled.nextArrivalOrder();

@@ -7,7 +7,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -185,8 +185,8 @@ public final class Queue {
         return parts.journal;
     }
 
-    public QueueRole role() {
-        return parts.role();
+    public QueueKind kind() {
+        return parts.kind();
     }
 
     /** Returns who has temporary exclusive use, or null. Unlike the owner, it is confined to the queue's loop. */

@@ -11,7 +11,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -132,7 +132,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
-        if (!services.events().isObserved(account().virtualHost()) || role() == QueueRole.DEFERRAL || stream != null) {
+        if (!services.events().isObserved(account().virtualHost()) || kind() == QueueKind.DEFERRAL || stream != null) {
             return;
         }
         Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());
@@ -211,7 +211,7 @@ final class QueueCoordinator extends QueueState {
                 return rates.totalsWith(ready.size(), facade.gauges().unsettled());
             });
         }
-        if (!removed && role() != QueueRole.HISTORY) {
+        if (!removed && kind() != QueueKind.HISTORY) {
             services.history().onChanged(traffic);
         }
     }

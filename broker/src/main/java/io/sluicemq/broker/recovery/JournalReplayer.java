@@ -420,7 +420,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
         QueueSpec spec = new QueueSpec(
                 declared.name(), true, declared.exclusive(), declared.autoDelete(),
-                declared.arguments(), ReservedQueueNames.roleOf(declared.name()));
+                declared.arguments(), ReservedQueueNames.kindOf(declared.name()));
         try {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(

@@ -30,6 +30,6 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
     QueueSpec recordedSpec() {
         return new QueueSpec(
                 spec.name(), !messages.isQueueDeleted(), spec.exclusive(), spec.autoDelete(), spec.arguments(),
-                spec.role());
+                spec.kind());
     }
 }

@@ -2,7 +2,6 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.journal.CommitRecord;
@@ -202,7 +201,7 @@ public final class RepairPlan {
             }
         }
         reportLost(queue, count, lostPositions.getMin(), lostPositions.getMax());
-        if (queue.spec().isStream() && queue.spec().role() == QueueRole.CLIENT && salvage.hasGapAfter(0)) {
+        if (queue.spec().isStream() && queue.spec().kind().isDeclaredByClients() && salvage.hasGapAfter(0)) {
             findings.add("UNCERTAIN offsets of " + nameOf(queue)
                     + ": the newest may change or repeat, so resume its consumers at a timestamp");
         }

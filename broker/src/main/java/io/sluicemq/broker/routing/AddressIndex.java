@@ -3,7 +3,7 @@ package io.sluicemq.broker.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.vavr.collection.HashMap;
@@ -40,7 +40,7 @@ record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
     /** Returns whether the queue is a multicast queue of a client, rather than of a link. */
     static boolean isSubscription(@Nullable Object queue) {
         return specOf(queue) instanceof QueueSpec spec && spec.routingType() == RoutingType.MULTICAST
-                && spec.role() != QueueRole.LINK;
+                && spec.kind() != QueueKind.LINK;
     }
 
     /** @param named the queue with the same name, or null */

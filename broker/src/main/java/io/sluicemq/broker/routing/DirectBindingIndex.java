@@ -1,6 +1,6 @@
 package io.sluicemq.broker.routing;
 
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.vavr.collection.HashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -47,7 +47,7 @@ record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTa
     /** A link's binding for a subscriber of the peer has arguments, and matches only its key. */
     private static boolean takesAllKeys(Binding binding, @Nullable Object queue) {
         return binding.routingKey().equals("#") && queue instanceof DeclaredQueue declared
-                && declared.spec().role() == QueueRole.LINK
+                && declared.spec().kind() == QueueKind.LINK
                 && binding.arguments().asMap().isEmpty();
     }
 }

@@ -3,7 +3,7 @@ package io.sluicemq.broker.routing;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -190,7 +190,7 @@ public final class RoutingTable<Q> {
                 .mapToObj(found::get)
                 .filter(queue -> AddressIndex.isSubscription(queue)
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
-                                && spec.role() != QueueRole.LINK
+                                && spec.kind() != QueueKind.LINK
                                 && toQueues.getOrElse(spec.name(), HashSet.empty())
                                         .exists(binding -> binding.source().equals(AddressOperations.TOPIC_EXCHANGE)
                                                 && (binding.routingKey().equals(topic)

@@ -9,7 +9,7 @@ import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations.TopicRoute;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
@@ -198,7 +198,7 @@ final class Authorizer implements HistoryAccess {
 
     @Nullable
     BrokerError deleteQueue(String name) {
-        if (host.table().queue(name) instanceof QueueProxy queue && queue.spec().role() == QueueRole.HISTORY) {
+        if (host.table().queue(name) instanceof QueueProxy queue && queue.spec().kind() == QueueKind.HISTORY) {
             return refuseName(name);
         }
         return permissions().allows(Permission.CONFIGURE, name) || ownsTemporaryQueue(name) || ownsSubscription(name)
@@ -394,7 +394,7 @@ final class Authorizer implements HistoryAccess {
 
     private boolean acceptsBindings(String name) {
         return !(host.table().queue(name) instanceof QueueProxy queue)
-                || queue.spec().role().has(QueueRole.Rule.BINDINGS);
+                || queue.spec().kind().has(QueueKind.Rule.BINDINGS);
     }
 
     private boolean ownsTemporaryQueue(String queue) {

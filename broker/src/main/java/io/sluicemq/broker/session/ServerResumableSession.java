@@ -12,7 +12,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -130,7 +130,7 @@ final class ServerResumableSession implements ResumableSession {
         // The binding is durable first, so that a stored subscription never lacks it.
         bindAll(
                 new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of(),
-                        QueueRole.SESSION),
+                        QueueKind.SESSION),
                 keys.iterator(),
                 Callback.then(() -> {
                     state.put(context, name, subscription.options(), 0, 0);

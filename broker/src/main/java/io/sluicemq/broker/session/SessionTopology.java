@@ -9,7 +9,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -348,7 +348,7 @@ public final class SessionTopology implements TopologyOperations {
 
     private void declare(@Nullable BrokerError refusal, QueueSpec queue, Ownership ownership,
             TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
-        boolean reserved = ReservedQueueNames.roleOf(queue.name()) != QueueRole.CLIENT;
+        boolean reserved = ReservedQueueNames.kindOf(queue.name()) != QueueKind.CLIENT;
         if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
                 || !session.addresses().queueExists(queue.name())
                         && rejectIf(Conventions.checkQueue(queue, host.name()), callback)
@@ -402,7 +402,7 @@ public final class SessionTopology implements TopologyOperations {
 
     /** A resource adapter consumes one non-durable subscription on several connections of its user. */
     private boolean isOwnSubscription(QueueProxy queue) {
-        return session.principal().id().equals(queue.ownership().user()) && queue.spec().role() == QueueRole.CLIENT
+        return session.principal().id().equals(queue.ownership().user()) && queue.spec().kind().isDeclaredByClients()
                 && !session.isAdmin();
     }
 

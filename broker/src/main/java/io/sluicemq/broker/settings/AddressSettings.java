@@ -11,7 +11,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LET
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Quota;
@@ -215,14 +215,14 @@ public final class AddressSettings {
 
     /** A subscription has no limit of its own, which would slow down the other subscribers of its topics. */
     public RateLimiter.Rate publishRateOf(QueueSpec queue) {
-        return queue.role() == QueueRole.CLIENT && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+        return queue.kind().isDeclaredByClients() && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
                 ? ruleOf(queue.name()).publishRate()
                 : RateLimiter.Rate.UNLIMITED;
     }
 
     /** Returns messages per second, or {@link Quota#UNLIMITED}. The queue of a link serves many topics, and has none. */
     public long dispatchRateOf(QueueSpec queue) {
-        return queue.role() == QueueRole.LINK
+        return queue.kind() == QueueKind.LINK
                 ? Quota.UNLIMITED
                 : ruleOf(queue).find(AddressConfigKeys.MAX_DISPATCH_RATE).orElse(Quota.UNLIMITED);
     }
@@ -254,7 +254,7 @@ public final class AddressSettings {
 
     /** A wildcard subscription inherits no ring, which would make its topics evict each other's messages. */
     public AddressLimits limitsOf(QueueSpec queue) {
-        if (queue.role() == QueueRole.DEFERRAL) {
+        if (queue.kind() == QueueKind.DEFERRAL) {
             return DeferralQueue.LIMITS;
         }
         AddressLimits limits = ruleOf(queue).limits();
@@ -349,7 +349,7 @@ public final class AddressSettings {
 
     /** A subscription's topic ranks after the patterns that name the queue, and before leading wildcards. */
     private List<Entry> matching(QueueSpec queue) {
-        if (!queue.role().has(QueueRole.Rule.ADDRESS_SETTINGS)) {
+        if (!queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS)) {
             return List.of();
         }
         List<Entry> own = matching(queue.name(), RoutingType.ANYCAST);

@@ -6,7 +6,7 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.UUID;
@@ -77,6 +77,6 @@ public final class DeferralQueue {
     }
 
     public static QueueSpec spec(String name) {
-        return new QueueSpec(name, true, false, false, ARGUMENTS, QueueRole.DEFERRAL);
+        return new QueueSpec(name, true, false, false, ARGUMENTS, QueueKind.DEFERRAL);
     }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.message.DuplicateId;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.time.Duration;
 import java.util.HexFormat;
@@ -40,7 +40,7 @@ public record HistorySettings(int key, String pattern, long maxAgeMillis, long m
 
     private QueueSpec stream(String suffix) {
         return new QueueSpec(PREFIX + HexFormat.of().toHexDigits(key) + suffix, true, false, false,
-                Map.of("x-queue-type", "stream"), QueueRole.HISTORY);
+                Map.of("x-queue-type", "stream"), QueueKind.HISTORY);
     }
 
     /** Returns the retention arguments of one of its streams, and none for any other queue. */

@@ -12,7 +12,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_LIMIT;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -104,7 +104,7 @@ public final class QueueSettings {
         if (consumerTimeoutMillis() == 0) {
             rule.find(CONSUMER_TIMEOUT).ifPresent(timeout -> inherit(TIMEOUT, timeout.toMillis(), CONSUMER_TIMEOUT));
         }
-        if (queue.role() == QueueRole.HISTORY) {
+        if (queue.kind() == QueueKind.HISTORY) {
             settings.histories().forEach(history -> history.retentionOf(queue.name()).forEach(
                     (name, value) -> set(name, value, new Source(Origin.ADDRESS_SETTINGS, history.pattern()))));
         }
@@ -121,7 +121,7 @@ public final class QueueSettings {
         return (Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
                 || queue.routingType() == RoutingType.MULTICAST)
                 && !queue.address().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                && queue.role() != QueueRole.LINK;
+                && queue.kind() != QueueKind.LINK;
     }
 
     /** Returns a new queue's declaration with the arguments that the broker fixes at its creation. */

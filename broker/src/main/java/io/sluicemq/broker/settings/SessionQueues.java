@@ -3,7 +3,7 @@ package io.sluicemq.broker.settings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -15,7 +15,7 @@ public final class SessionQueues {
     /** A last-value queue whose key is the topic. */
     public static final QueueSpec RETAINED = new QueueSpec(
             ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"),
-            QueueRole.RETAINED);
+            QueueKind.RETAINED);
 
     static final String PREFIX = "amq.mqtt.";
 

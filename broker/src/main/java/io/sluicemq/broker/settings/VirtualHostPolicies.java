@@ -1,7 +1,7 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Comparator;
 import java.util.List;
@@ -25,7 +25,7 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
 
     /** Returns a queue's policy and operator policy, in that order. */
     public List<AddressPolicy> of(QueueSpec queue) {
-        return policies.isEmpty() || !queue.role().has(QueueRole.Rule.POLICIES)
+        return policies.isEmpty() || !queue.kind().has(QueueKind.Rule.POLICIES)
                 ? List.of()
                 : matching(queue.isStream() ? "streams" : queue.type() + "_queues", queue.name());
     }

@@ -10,7 +10,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -207,7 +207,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onAdmitted() {
         for (QueueProxy target : targets()) {
-            if (target.queue().role() == QueueRole.DEFERRAL && target.queue().isRemoved()) {
+            if (target.queue().kind() == QueueKind.DEFERRAL && target.queue().isRemoved()) {
                 release(here.loop, null);
                 onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
                 return;

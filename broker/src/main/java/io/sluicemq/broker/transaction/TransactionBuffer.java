@@ -4,7 +4,6 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.QueueRole;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -351,7 +350,7 @@ final class TransactionBuffer {
 
     private static boolean outlivesConsumers(QueueProxy queue) {
         QueueSpec spec = queue.spec();
-        return queue.isShared() && spec.role() == QueueRole.CLIENT && !spec.autoDelete()
+        return queue.isShared() && spec.kind().isDeclaredByClients() && !spec.autoDelete()
                 && spec.routingType() == RoutingType.ANYCAST;
     }
 

@@ -10,7 +10,7 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
@@ -458,6 +458,6 @@ final class XaBranch {
 
     XaBranchView view() {
         return new XaBranchView(registry.host, xid, user, label(), ageMillis(), sends, acknowledgements,
-                queues.stream().filter(each -> each.role() != QueueRole.HISTORY).map(Queue::name).sorted().toList());
+                queues.stream().filter(each -> each.kind() != QueueKind.HISTORY).map(Queue::name).sorted().toList());
     }
 }

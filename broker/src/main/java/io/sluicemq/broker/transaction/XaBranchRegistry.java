@@ -9,7 +9,7 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession.StartMode;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
@@ -235,7 +235,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
                     .computeIfAbsent(branch, _ -> new ArrayList<>())
                     .add(new XaParticipant.Holdings(
                             Set.of(byId.get(queue.id())),
-                            queue.spec().role() == QueueRole.HISTORY ? 0 : hold.sends().size(),
+                            queue.spec().kind() == QueueKind.HISTORY ? 0 : hold.sends().size(),
                             hold.acknowledged().size(), 0, 0)));
         }
         List<XaRecord.Branch> records = recovery.xaBranches(host);

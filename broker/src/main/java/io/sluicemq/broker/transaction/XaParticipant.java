@@ -9,7 +9,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Share;
@@ -192,7 +192,7 @@ final class XaParticipant {
                 batches.putIfAbsent(queue, NO_SENDS);
             }
         }
-        long sends = batches.entrySet().stream().filter(each -> each.getKey().role() != QueueRole.HISTORY)
+        long sends = batches.entrySet().stream().filter(each -> each.getKey().kind() != QueueKind.HISTORY)
                 .mapToLong(each -> each.getValue().messages().size()).sum();
         Function<Queue, SlicedTask.Step> hold = queue -> {
             AdmittedTransaction.Batch batch = requireNonNull(batches.get(queue));

@@ -22,7 +22,7 @@ class RecoveredOwnershipTest {
         byte[] bytes = new QueueDeclared("/", 1, name, true, false, false, user, arguments, recorded).encode();
         QueueDeclared read = (QueueDeclared) TopologyRecord.decode(ByteBuffer.wrap(bytes));
         QueueSpec spec =
-                new QueueSpec(read.name(), true, false, false, read.arguments(), ReservedQueueNames.roleOf(name));
+                new QueueSpec(read.name(), true, false, false, read.arguments(), ReservedQueueNames.kindOf(name));
         return RecoveredOwnership.of(new RecoveredQueue("/", 1, spec, read.declaredBy(), read.ownership(), null));
     }
 

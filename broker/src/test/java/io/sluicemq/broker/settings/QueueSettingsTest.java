@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.settings.QueueSettings.Origin;
 import io.sluicemq.broker.settings.QueueSettings.Source;
@@ -82,7 +82,7 @@ class QueueSettingsTest {
     void shouldKeepTheFilterOfABridgeQueue() throws Exception {
         QueueSpec queue = new QueueSpec(
                 BridgeQueueSpec.PREFIX + "a", true, false, false, Map.of(BridgeQueueSpec.ARGUMENT, "bridge"),
-                QueueRole.LINK);
+                QueueKind.LINK);
         QueueOptions declared = QueueOptions.parse(queue, "/");
 
         QueueOptions resolved = new QueueSettings(new AddressSettings(RULES), "/", queue, declared).options();

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
@@ -121,7 +121,7 @@ public final class HistoryRecorder implements HistorySink {
         if (id != null) {
             deadLetter.historyId(id.nextHop());
         }
-        if (source.role() == QueueRole.DEFERRAL) {
+        if (source.kind() == QueueKind.DEFERRAL) {
             return; // its send has the route
         }
         if (id != null) {

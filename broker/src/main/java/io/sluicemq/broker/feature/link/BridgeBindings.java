@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.TopologyWriter;
@@ -36,7 +36,7 @@ final class BridgeBindings {
     /** Returns the interest that any binding expresses, or null for a binding of a static bridge. */
     static @Nullable BridgeInterest toInterest(RoutingTable<QueueProxy> table, Binding binding) {
         List<String> via = List.of();
-        if (table.queue(binding.destination()) instanceof QueueProxy queue && queue.spec().role() == QueueRole.LINK) {
+        if (table.queue(binding.destination()) instanceof QueueProxy queue && queue.spec().kind() == QueueKind.LINK) {
             if (!(binding.arguments().asMap().get(VIA) instanceof CharSequence nodes)) {
                 return null;
             }

@@ -8,7 +8,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -96,7 +96,7 @@ final class BridgeQueue {
                 : Map.of(BridgeQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
         QueueSpec queue =
                 new QueueSpec(name, !spec().isForReplies(), spec().endsWithConnection(), false, arguments,
-                        QueueRole.LINK);
+                        QueueKind.LINK);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
             host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,

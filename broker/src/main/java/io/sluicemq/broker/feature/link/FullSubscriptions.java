@@ -3,7 +3,7 @@ package io.sluicemq.broker.feature.link;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.host.VirtualHost;
@@ -79,7 +79,7 @@ final class FullSubscriptions {
         Stream.concat(host.table().queues().stream().map(each -> each.queue().account()),
                 host.multicastAccounts().stream())
                 .filter(account -> account.isExceeded() && account.limits().policy() != AddressFullPolicy.DROP
-                        && account.role() != QueueRole.LINK
+                        && account.queueKind() != QueueKind.LINK
                         && bindingsOf(account).stream().anyMatch(this::concernsPeer) && accounts.add(account))
                 .forEach(this::hold);
     }

@@ -11,7 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -247,12 +247,12 @@ public final class DeadLetterPublisher {
 
         @Override
         protected @Nullable CapacityAccount deferredIn() {
-            return source.queue().role() == QueueRole.DEFERRAL ? source.queue().account() : null;
+            return source.queue().kind() == QueueKind.DEFERRAL ? source.queue().account() : null;
         }
 
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long uncharge(boolean forAnother) {
-            if (uncharged || source.queue().role() == QueueRole.DEFERRAL) {
+            if (uncharged || source.queue().kind() == QueueKind.DEFERRAL) {
                 return 0;
             }
             uncharged = true;
@@ -330,7 +330,7 @@ public final class DeadLetterPublisher {
                 router.reroute(abandon());
                 return;
             }
-            context.counters.add(Counter.DEAD_LETTERED, source.queue().role() == QueueRole.DEFERRAL ? 0 : 1);
+            context.counters.add(Counter.DEAD_LETTERED, source.queue().kind() == QueueKind.DEFERRAL ? 0 : 1);
             reserved = takeReserved();
             RoutingResult route = RoutingResult.of(targets);
             route.share(message(), 0, context.memory);

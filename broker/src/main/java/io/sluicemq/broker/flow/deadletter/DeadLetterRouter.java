@@ -7,7 +7,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -125,7 +125,7 @@ final class DeadLetterRouter {
             keep(source, table);
             return;
         }
-        boolean deferred = queue.role() == QueueRole.DEFERRAL;
+        boolean deferred = queue.kind() == QueueKind.DEFERRAL;
         Message deadLetter = deferred
                 ? message.forwarded(message.path(), message.deaths()).publisherId(message.publisherId())
                         .scope(DeferralQueue.scopeOf(queue.name()))
@@ -175,7 +175,7 @@ final class DeadLetterRouter {
     private void submit(SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, RoutingResult route,
             boolean atLeastOnce) {
         List<QueueProxy> targets = usableTargets(route, deadLetter, source.reason(), atLeastOnce);
-        if (targets.isEmpty() && atLeastOnce && source.queue().role() != QueueRole.DEFERRAL) {
+        if (targets.isEmpty() && atLeastOnce && source.queue().kind() != QueueKind.DEFERRAL) {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
                     + deadLetter.routingKey() + "'");
         } else if (targets.isEmpty()) {
@@ -241,7 +241,7 @@ final class DeadLetterRouter {
         List<QueueProxy> targets = new ArrayList<>();
         for (QueueProxy each : route.targets()) {
             Queue target = each.queue();
-            if (target.role() == QueueRole.DEFERRAL || atLeastOnce && target.isRemoved()) {
+            if (target.kind() == QueueKind.DEFERRAL || atLeastOnce && target.isRemoved()) {
                 continue;
             }
             if (reason == DeadLetterEvent.Reason.REJECTED

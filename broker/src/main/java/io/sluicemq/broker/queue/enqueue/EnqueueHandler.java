@@ -6,7 +6,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
@@ -66,7 +66,7 @@ public final class EnqueueHandler {
         this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();
-        this.ofSession = queue.role() == QueueRole.SESSION;
+        this.ofSession = queue.kind() == QueueKind.SESSION;
     }
 
     public @Nullable BrokerError enqueue(Message incoming, long position, int share, boolean reserved,
@@ -201,7 +201,7 @@ public final class EnqueueHandler {
     /** The broker's own streams record a message when it is published, whatever its delivery time. */
     private boolean isEarly(long notBeforeMillis) {
         return notBeforeMillis != 0 && notBeforeMillis > queue.loop().currentTimeMillis()
-                && (stream == null || queue.role() == QueueRole.CLIENT);
+                && (stream == null || queue.kind().isDeclaredByClients());
     }
 
     /** Returns false if the message was dropped, because it has no record and a stream could not write one. */

@@ -8,7 +8,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
@@ -70,7 +70,7 @@ public final class LastValueIndex {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
-        this.retained = queue.role() == QueueRole.RETAINED ? new RetainedTopicIndex(queue, pager, this) : null;
+        this.retained = queue.kind() == QueueKind.RETAINED ? new RetainedTopicIndex(queue, pager, this) : null;
         this.values = retained == null ? new HashMap<>() : retained.values;
     }
 

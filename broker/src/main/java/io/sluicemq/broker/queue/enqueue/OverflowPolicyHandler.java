@@ -8,7 +8,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
@@ -313,7 +313,7 @@ public final class OverflowPolicyHandler {
         }
         // The size of a history also covers the overhead of its records.
         long bytes = queue.ready.sizeBytes()
-                - (queue.role() == QueueRole.HISTORY ? 0 : (long) Message.OVERHEAD_BYTES * messages);
+                - (queue.kind() == QueueKind.HISTORY ? 0 : (long) Message.OVERHEAD_BYTES * messages);
         if (messages > 0 && bytes > shrinkToBytes) {
             return true;
         }

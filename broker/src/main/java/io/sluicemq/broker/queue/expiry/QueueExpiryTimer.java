@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.expiry;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -67,7 +67,7 @@ public final class QueueExpiryTimer {
             return; // the completion of the branch, or the end of the freeze, restarts the timer
         }
         boolean expires = queue.options().expiresMillis() != QueueOptions.NONE;
-        if (expires && queue.role().has(QueueRole.Rule.EXPIRY)) {
+        if (expires && queue.kind().has(QueueKind.Rule.EXPIRY)) {
             queue.remove();
         } else if (isEmpty() && enqueuedWhenEmpty == queue.rates.enqueued() && !queue.isPaused()) {
             deletedAsUnused = !expires;

@@ -7,7 +7,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -69,7 +69,7 @@ public final class DequeueHandler {
      */
     public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, @Nullable Completion completion) {
         // A deferral queue uses expiry to pass its messages on to their address.
-        boolean passesOn = reason == RemovalReason.EXPIRED && queue.role() == QueueRole.DEFERRAL;
+        boolean passesOn = reason == RemovalReason.EXPIRED && queue.kind() == QueueKind.DEFERRAL;
         countRemoved(passesOn ? RemovalReason.MOVED : reason, 1);
         queue.tracer.onRemoved(entry, passesOn ? RemovalReason.MOVED : reason);
         if (!entry.isDelivering()) { // a pre-settled entry has yet to reach its consumer

@@ -5,7 +5,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -76,7 +76,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     private final long id;
     private final String name;
-    private final QueueRole role;
+    private final QueueKind kind;
     private final Loop loop;
     private final CapacityAccount account;
     private SteadyClock clock;
@@ -89,7 +89,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
             QueueDefinition definition, QueueServices services, QueueJournal journal, DeadLetterSink deadLetters) {
         this.id = definition.id();
         this.name = definition.spec().name();
-        this.role = definition.spec().role();
+        this.kind = definition.spec().kind();
         this.durable = definition.durable();
         this.owner = definition.owner();
         this.account = definition.account();
@@ -97,7 +97,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.loop = services.loop();
         this.clock = new SteadyClock(loop);
         this.memory = services.memory();
-        this.services = role == QueueRole.HISTORY ? services.uncounted() : services;
+        this.services = kind == QueueKind.HISTORY ? services.uncounted() : services;
         this.journal = journal;
         this.deadLetters = deadLetters;
         this.ready = new ReadyMessages(definition.options().maxPriority(), definition.options().priorityOffset());
@@ -170,8 +170,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return services.frozen().getAsBoolean();
     }
 
-    public final QueueRole role() {
-        return role;
+    public final QueueKind kind() {
+        return kind;
     }
 
     public final boolean isRemoved() {

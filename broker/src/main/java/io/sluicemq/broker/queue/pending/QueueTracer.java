@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.queue.context.HistorySink;
@@ -56,7 +56,7 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
 
     /** Call when the queue starts. The IDs of recovered messages are unknown. */
     public void start() {
-        traced |= queue.account().usedMessages() > 0 && queue.role() != QueueRole.HISTORY;
+        traced |= queue.account().usedMessages() > 0 && queue.kind() != QueueKind.HISTORY;
     }
 
     public void onEnqueued(@Nullable HistoryId id, long location) {
@@ -90,7 +90,7 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
     }
 
     void onRemoved(QueueEntry entry, RemovalReason reason) {
-        if (queue.role() == QueueRole.HISTORY) {
+        if (queue.kind() == QueueKind.HISTORY) {
             discardedUntilMillis = Math.max(discardedUntilMillis, queue.clock().toWall(entry.expiresAtMillis));
         }
         if (!traced || reason == RemovalReason.PURGED || (reason == RemovalReason.QUEUE_DELETED && entry.isReady())) {
@@ -108,7 +108,7 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
 
     /** Records a purge or deletion as one event, because it does not read its messages. */
     public void onCleared(RemovalReason reason, long messages) {
-        if (messages > 0 && queue.role() != QueueRole.HISTORY) {
+        if (messages > 0 && queue.kind() != QueueKind.HISTORY) {
             record(null, HistoryEventKind.CLEARED, queue.name(), "", reason.label(), Long.toString(messages));
         }
     }

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -98,7 +98,7 @@ public final class CapacityAccount {
     private record BaseLimits(AddressLimits limits, @Nullable String slowConsumer) {}
 
     private final Kind kind;
-    private final @Nullable QueueRole role;
+    private final @Nullable QueueKind queueKind;
     private final String name;
     private final String virtualHost;
     private final @Nullable CapacityAccount parent;
@@ -114,10 +114,10 @@ public final class CapacityAccount {
     private final ConcurrentCounter rejected = new ConcurrentCounter();
 
     /** @param home the loop that owns the gate; for a queue's account, the queue's loop */
-    public CapacityAccount(Kind kind, @Nullable QueueRole role, String name, String virtualHost,
+    public CapacityAccount(Kind kind, @Nullable QueueKind queueKind, String name, String virtualHost,
             @Nullable CapacityAccount parent, Loop home, AddressLimits limits) {
         this.kind = kind;
-        this.role = role;
+        this.queueKind = queueKind;
         this.name = name;
         this.virtualHost = virtualHost;
         this.parent = parent;
@@ -150,9 +150,9 @@ public final class CapacityAccount {
         return kind;
     }
 
-    /** Returns the role of its queue, or null for any other kind of account. */
-    public @Nullable QueueRole role() {
-        return role;
+    /** Returns the queueKind of its queue, or null for any other kind of account. */
+    public @Nullable QueueKind queueKind() {
+        return queueKind;
     }
 
     public String name() {
@@ -365,7 +365,7 @@ public final class CapacityAccount {
     public boolean canEverFit(long bytes, long messages) {
         AddressLimits all = baseLimits();
         return (bytes <= maxBytes(all) && messages <= maxMessages(all))
-                || role == QueueRole.DEFERRAL;
+                || queueKind == QueueKind.DEFERRAL;
     }
 
     // ---- producer credit

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.resource.disk;
 
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
@@ -214,7 +214,7 @@ public final class LoopDiskTracker {
             return queue.disk().limit(false, false) || changed;
         }
         long bytes = storedBytes(queue);
-        if (queue.role() == QueueRole.HISTORY) {
+        if (queue.kind() == QueueKind.HISTORY) {
             shrinkHistory(queue, bytes, report);
             return false;
         }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -22,7 +22,7 @@ class EffectiveQueueLimitsTest {
     private final ManualLoop loop = ManualLoop.single();
 
     private final CapacityAccount account =
-            new CapacityAccount(CapacityAccount.Kind.QUEUE, QueueRole.CLIENT, "q", "/", null, loop,
+            new CapacityAccount(CapacityAccount.Kind.QUEUE, QueueKind.CLIENT, "q", "/", null, loop,
                     AddressLimits.UNLIMITED);
     private final EffectiveQueueLimits limits = new EffectiveQueueLimits(account);
 

@@ -3,12 +3,15 @@ package io.sluicemq.api.topology;
 import java.util.Set;
 
 /**
- * A queue's purpose, and the rules that therefore apply to it. The code that creates a queue assigns its role, which never
+ * A queue's purpose, and the rules that therefore apply to it. The code that creates a queue assigns its kind, which never
  * changes. Who may read the queue is a matter of its {@link Ownership}.
  */
-public enum QueueRole {
+public enum QueueKind {
     /** Declared by a client or an operator, or created on their behalf. */
     CLIENT(Rule.ADDRESS_SETTINGS, Rule.POLICIES, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY, Rule.BINDINGS),
+
+    /** A client's queue that keeps its messages after their delivery. Each consumer has its own offset. */
+    STREAM(Rule.ADDRESS_SETTINGS, Rule.POLICIES, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY, Rule.BINDINGS),
 
     /** Holds the messages of an MQTT session, or of a subscription that such sessions share. */
     SESSION(Rule.ADDRESS_SETTINGS, Rule.POLICIES, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY, Rule.BINDINGS),
@@ -25,7 +28,7 @@ public enum QueueRole {
     /** A stream of a message history. Only the broker writes, reads and deletes it, and no quota counts it. */
     HISTORY();
 
-    /** A rule from which some roles are exempt. */
+    /** A rule from which some kinds are exempt. */
     public enum Rule {
         /** The address settings that match the queue apply. */
         ADDRESS_SETTINGS,
@@ -44,8 +47,13 @@ public enum QueueRole {
     @SuppressWarnings("ImmutableEnumChecker") // the result of Set.of
     private final Set<Rule> rules;
 
-    QueueRole(Rule... rules) {
+    QueueKind(Rule... rules) {
         this.rules = Set.of(rules);
+    }
+
+    /** Returns whether clients and operators choose the names of such queues. */
+    public boolean isDeclaredByClients() {
+        return this == CLIENT || this == STREAM;
     }
 
     public boolean has(Rule rule) {

@@ -3,7 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.topology.QueueRole;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -22,15 +22,15 @@ import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class QueueRoleTest {
+class QueueKindTest {
     private final JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1)
             .withAddressSettings(new AddressSettings(
                     List.of(AddressRule.of("#").with(AddressConfigKeys.MAX_SIZE_MESSAGES, 7L)))));
     private final TestClient client = broker.connect(0);
 
-    private RecordingCallback<QueueStatus> declareAsBroker(String name, QueueRole role) throws Exception {
+    private RecordingCallback<QueueStatus> declareAsBroker(String name, QueueKind kind) throws Exception {
         VirtualHost host = ((ServerSession) client.client).host();
-        QueueSpec spec = new QueueSpec(name, true, false, false, Map.of(), role);
+        QueueSpec spec = new QueueSpec(name, true, false, false, Map.of(), kind);
         QueueOptions options = QueueOptions.parse(spec, "/");
         return client.asks(reply -> host.topology().declareQueue(
                 new BrokerQueueOwner(host, "test"), spec, options, new CrossLoopCallback<>(client.loop, reply)));
@@ -39,24 +39,24 @@ class QueueRoleTest {
     @ParameterizedTest
     @CsvSource({"amq.mqtt.session.a, SESSION", "amq.link.a, LINK", "amq.retained, RETAINED",
         "amq.deferred.queue.a, DEFERRAL"})
-    void shouldRefuseANameThatWouldRecoverWithAnotherRole(String name, QueueRole role) throws Exception {
-        assertThat(declareAsBroker(name, QueueRole.CLIENT).error()).isInstanceOf(BrokerError.NotAllowed.class);
-        assertThat(declareAsBroker("q", role).error()).isInstanceOf(BrokerError.NotAllowed.class);
+    void shouldRefuseANameThatWouldRecoverWithAnotherRole(String name, QueueKind kind) throws Exception {
+        assertThat(declareAsBroker(name, QueueKind.CLIENT).error()).isInstanceOf(BrokerError.NotAllowed.class);
+        assertThat(declareAsBroker("q", kind).error()).isInstanceOf(BrokerError.NotAllowed.class);
         assertThat(client.<QueueStatus>asks(reply -> client.declareDurable(name, Map.of(), reply)).error())
                 .isInstanceOf(BrokerError.AccessRefused.class);
-        assertThat(declareAsBroker(name, role).result().name()).isEqualTo(name);
+        assertThat(declareAsBroker(name, kind).result().name()).isEqualTo(name);
     }
 
     @ParameterizedTest
     @CsvSource({"q, CLIENT, true, true", "amq.link.a, LINK, true, false", "amq.retained, RETAINED, false, false",
         "amq.deferred.queue.a, DEFERRAL, false, false"})
-    void shouldApplyTheRulesOfARecoveredRole(String name, QueueRole role, boolean limited, boolean bindable)
+    void shouldApplyTheRulesOfARecoveredRole(String name, QueueKind kind, boolean limited, boolean bindable)
             throws Exception {
-        declareAsBroker(name, role).result();
+        declareAsBroker(name, kind).result();
         JournaledTestBroker again = broker.crashAndReopen();
         TestClient binder = again.connect(0);
 
-        assertThat(again.queue(name).role()).isEqualTo(role);
+        assertThat(again.queue(name).kind()).isEqualTo(kind);
         assertThat(again.queue(name).account().limits().equals(again.setup.config().addressSettings().limitsOf("q")))
                 .isEqualTo(limited);
         var bound = binder.<Void>asks(
