@@ -17,6 +17,7 @@ import io.sluicemq.broker.feature.history.EventBlockReader;
 import io.sluicemq.broker.feature.history.HistoryAccess;
 import io.sluicemq.broker.feature.history.HistoryCoverage;
 import io.sluicemq.broker.feature.history.MessageHistory;
+import io.sluicemq.broker.feature.history.QueueTracer;
 import io.sluicemq.broker.queue.MessageScan;
 import io.sluicemq.broker.queue.MessageScan.Match;
 import io.sluicemq.broker.queue.MessageScan.Slice;
@@ -256,7 +257,7 @@ final class HistoryScanner {
                 scan = scan == null ? stream.queue().scan(selection, selector, after, null, 0) : scan;
                 scan.next(max, slice -> {
                     truncated = requireNonNull(stream.queue().stream()).firstOffset() > 0;
-                    discardedUntilMillis = stream.queue().discardedUntilMillis();
+                    discardedUntilMillis = QueueTracer.of(stream.queue()).discardedUntilMillis();
                     stream.home().loop.send(session.loop(), () -> action.guarded(() -> then.accept(slice)));
                 });
             });

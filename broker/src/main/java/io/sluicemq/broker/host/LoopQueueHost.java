@@ -8,6 +8,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.feature.history.HistoryRecorder;
+import io.sluicemq.broker.feature.history.QueueTracer;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.deadletter.DeadLetterPublisher;
@@ -19,6 +20,7 @@ import io.sluicemq.broker.queue.QueueHost;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.nio.ByteBuffer;
@@ -50,7 +52,7 @@ public final class LoopQueueHost implements QueueHost {
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
                 context.metrics.events, host.topicConsumers,
-                () -> host.placement().isFrozen() && !host.isDeleted(), history);
+                () -> host.placement().isFrozen() && !host.isDeleted());
         this.deadLetters =
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
     }
@@ -133,6 +135,11 @@ public final class LoopQueueHost implements QueueHost {
         if (queue.isJournaled()) {
             context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
+    }
+
+    @Override
+    public void addObservers(QueueState queue) {
+        queue.addObserver(new QueueTracer(queue, history));
     }
 
     @Override

@@ -113,7 +113,7 @@ public final class PreparedMessages {
     private void discard(Hold hold) {
         queue.overflow.withdraw(Collections.unmodifiableList(hold.sends));
         for (PreparedSend send : hold.sends) {
-            queue.tracer.onDiscarded(send.historyId(), "the transaction was rolled back");
+            queue.observers().onDiscarded(send.historyId(), "the transaction was rolled back");
             queue.dequeue.removeFromJournal(send.location, send.share(), true, null);
             if (hold.recovered) {
                 queue.dequeue.releaseAccounts(send.metadata().sizeBytes(), send.charge);

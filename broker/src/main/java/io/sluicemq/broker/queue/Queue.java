@@ -24,10 +24,12 @@ import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;
@@ -35,11 +37,11 @@ import io.sluicemq.broker.resource.capacity.StoredMessageCharges;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.HistorySettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +61,6 @@ public final class Queue {
     private final QueueAlarmState alarm = new QueueAlarmState();
     private final SnapshotRef<@Nullable PublishRateLimit> publishRate =
             new SnapshotRef<@Nullable PublishRateLimit>(null);
-    private final SnapshotRef<@Nullable HistorySettings> history = new SnapshotRef<@Nullable HistorySettings>(null);
     private final QueueDiskState disk = new QueueDiskState();
     private @Nullable QueueLocks lockHolder;
 
@@ -118,7 +119,7 @@ public final class Queue {
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
         parts.dispatcher.setMaxRate(settings.dispatchRateOf(spec()));
-        history.publish(settings.historyOf(spec()));
+        parts.observers().onConfigured(settings);
         RateLimiter.Rate rate = settings.publishRateOf(spec());
         if (publishRate() instanceof PublishRateLimit limit) {
             limit.limiter().setRate(rate);
@@ -127,14 +128,20 @@ public final class Queue {
         }
     }
 
-    /** Returns the epoch time up to which the stream of a history has discarded entries; 0 if none since its start. */
-    public long discardedUntilMillis() {
-        return parts.tracer.discardedUntilMillis();
+    /** Returns the observer of a class, or null; see {@link QueueState#addObserver}. */
+    public <T extends MessageObserver> @Nullable T observer(Class<T> type) {
+        return parts.observers().find(type);
     }
 
-    /** Returns the history that applies to the queue, or null. May be called on any loop. */
-    public @Nullable HistorySettings history() {
-        return history.get();
+    /** Returns the observer of a class, which the factory creates if the queue has none yet. */
+    public <T extends MessageObserver> T observe(Class<T> type, Function<QueueState, T> factory) {
+        parts.loop().assertCurrent();
+        T observer = observer(type);
+        if (observer == null) {
+            observer = factory.apply(parts);
+            parts.addObserver(observer);
+        }
+        return observer;
     }
 
     /** Returns null if the queue has never had a rate limit for its producers. May be called on any loop. */
@@ -291,7 +298,7 @@ public final class Queue {
     /** Starts the queue's timers and enforces its limits. */
     public void start() {
         parts.loop().assertCurrent();
-        parts.tracer.start();
+        parts.observers().onStarted();
         parts.dequeue.deadLetterBacklog().start();
         if (persistence.isRecoveredAsDeleted()) {
             remove();

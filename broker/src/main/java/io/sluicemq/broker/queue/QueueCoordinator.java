@@ -112,6 +112,7 @@ final class QueueCoordinator extends QueueState {
         this.scheduled = enqueueHandler.scheduled;
         this.overflow = enqueueHandler.overflow;
         account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
+        host.addObservers(this);
     }
 
     void setOptions(QueueOptions effective) {
@@ -312,6 +313,7 @@ final class QueueCoordinator extends QueueState {
         if (lastValues != null) {
             lastValues.onLengthChanged();
         }
+        observers().onDemandChanged();
         if (bridges != null) {
             bridges.demand().onChanged();
         }
@@ -340,7 +342,7 @@ final class QueueCoordinator extends QueueState {
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
         dequeue.countRemoved(reason, count);
         int resident = ready.resident();
-        tracer.onCleared(reason, count + resident);
+        observers().onCleared(reason, count + resident);
         long residentBytes = ready.sizeBytes(); // nothing is paged any more
         Supplier<@Nullable QueueEntry> taken = ready.takeResident();
         services.counters().add(Counter.READY_MESSAGES, -resident);
@@ -395,6 +397,7 @@ final class QueueCoordinator extends QueueState {
             consumer.send(loop(), () -> sink.onCancelled("queue '" + name() + "' was deleted"));
         }
         dispatcher.onQueueDeleted(facade.spec());
+        observers().onQueueDeleted();
         if (bridges != null) {
             bridges.onRemoved();
         }

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +21,9 @@ public interface QueueHost {
 
     /** Called once, while the queue is being constructed. */
     DeadLetterSink deadLettersFor(Queue queue);
+
+    /** Adds the observers that every queue has. Called once, while the queue is being constructed. */
+    void addObservers(QueueState queue);
 
     /** Returns the account of the topic or exchange through which a message reaches a queue, or null. */
     @Nullable

@@ -7,7 +7,6 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.Map;

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.feature.history;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

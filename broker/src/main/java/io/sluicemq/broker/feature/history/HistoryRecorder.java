@@ -17,8 +17,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
-import io.sluicemq.broker.queue.context.HistorySink;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.HistorySettings;
@@ -45,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * recording one never re-enters the journal or a queue.
  */
 @LoopOwned
-public final class HistoryRecorder implements HistorySink {
+public final class HistoryRecorder {
     /** The longest time for which an event stays in memory while the journal has capacity. */
     static final long FLUSH_MILLIS = 100;
 
@@ -71,7 +69,7 @@ public final class HistoryRecorder implements HistorySink {
     private final Supplier<String> randomNames;
     private final OneShotTimer timer;
     private final Runnable flushTask = this::flush;
-    private final Set<Backlog> backlogs = new LinkedHashSet<>(0);
+    private final Set<QueueTracer> backlogs = new LinkedHashSet<>(0);
     private final List<Buffer> buffers = new ArrayList<>(0);
     private final Map<String, Optional<HistorySettings>> byQueueName = new HashMap<>(0);
     private final Map<String, Optional<HistorySettings>> byTopicName = new HashMap<>(0);
@@ -89,7 +87,7 @@ public final class HistoryRecorder implements HistorySink {
         this.timer = new OneShotTimer(context.loop);
     }
 
-    @Override
+    /** Returns whether the virtual host has a history. */
     public boolean isOn() {
         return !catalog.get().all().isEmpty();
     }
@@ -146,7 +144,7 @@ public final class HistoryRecorder implements HistorySink {
     private @Nullable HistorySettings historyFor(Message message, QueueProxy[] targets) {
         HistorySettings chosen = historyOfAddress(message);
         for (QueueProxy target : targets) {
-            if (target.queue().history() instanceof HistorySettings own
+            if (QueueTracer.of(target.queue()).settings() instanceof HistorySettings own
                     && (chosen == null || own.maxAgeMillis() >= chosen.maxAgeMillis())) {
                 chosen = own;
             }
@@ -301,8 +299,8 @@ public final class HistoryRecorder implements HistorySink {
 
     // ---- events
 
-    @Override
-    public void record(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... texts) {
+    /** @param id null for an event that every history needs */
+    void record(@Nullable HistoryId id, long timeMillis, HistoryEventKind kind, String... texts) {
         if (id == null) {
             catalog.get().all().forEach(each -> bufferOf(each).add(null, timeMillis, kind, null, texts));
         } else if (catalog.get().find(id.history()) instanceof MessageHistory history) {
@@ -316,8 +314,8 @@ public final class HistoryRecorder implements HistorySink {
         flush();
     }
 
-    @Override
-    public void onLost(long timeMillis) {
+    /** Reports an event of an unknown history that cannot be recorded. */
+    void onLost(long timeMillis) {
         catalog.get().all().forEach(each -> bufferOf(each).onLost(timeMillis));
     }
 
@@ -332,22 +330,21 @@ public final class HistoryRecorder implements HistorySink {
         return buffers.getLast();
     }
 
-    @Override
-    public boolean tryCharge(int bytes) {
+    /** Charges the memory of waiting events, or returns false. */
+    boolean tryCharge(int bytes) {
         boolean fits =
                 context.counters.get(Counter.MESSAGE_HISTORY_BUFFER_BYTES) + bufferedBytes / 4 < MAX_BUFFER_BYTES;
         release(fits ? -bytes : 0);
         return fits;
     }
 
-    @Override
-    public void release(int bytes) {
+    void release(int bytes) {
         bufferedBytes -= bytes;
         context.counters.add(Counter.MESSAGE_HISTORY_BUFFER_BYTES, -bytes);
     }
 
-    @Override
-    public Set<Backlog> backlogs() {
+    /** Returns the mutable set of the tracers whose events wait for a journal read. */
+    Set<QueueTracer> backlogs() {
         return backlogs;
     }
 
@@ -367,7 +364,7 @@ public final class HistoryRecorder implements HistorySink {
             boolean complete = buffers.isEmpty();
             context.afterAllLoops(() -> then.accept(complete));
         });
-        for (Backlog each : backlogs) {
+        for (QueueTracer each : backlogs) {
             recorded.addPending();
             each.afterRecorded(() -> recorded.succeed(context.loop));
         }

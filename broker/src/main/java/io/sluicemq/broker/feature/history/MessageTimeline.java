@@ -5,7 +5,6 @@ import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.MessageTrace.Event;
 import io.sluicemq.api.admin.MessageTrace.Route;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;

@@ -5,7 +5,6 @@ import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import java.util.Set;
 
 /** Finds the messages of one queue that a replay selects, by following the queue's events in one history. */

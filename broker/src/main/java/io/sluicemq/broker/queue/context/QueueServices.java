@@ -29,11 +29,11 @@ public record QueueServices(
         Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficHistory history,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
         Share unackedMemory, Share searchMemory, EventSource events, PerNameCounter topicConsumers,
-        BooleanSupplier frozen, HistorySink messageHistory) {
+        BooleanSupplier frozen) {
     /** Returns the services of a queue whose messages are not part of the broker's traffic. */
     public QueueServices uncounted() {
         return new QueueServices(loop, memory, QueueCounters.NONE, history, limitAudit, skipLog, matching,
-                topologyMemory, unackedMemory, searchMemory, events, topicConsumers, frozen, messageHistory);
+                topologyMemory, unackedMemory, searchMemory, events, topicConsumers, frozen);
     }
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */

@@ -7,7 +7,6 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
@@ -82,7 +81,7 @@ public final class AckHandler {
             if (failed ? entry.deliveryCount >= LOOP_FAILURES : !consumer.hasEnded() && !consumer.isStopped()) {
                 queue.rates.countRetried();
             }
-            queue.tracer.onDelivery(entry, HistoryEventKind.RETURNED, failed ? "failed" : "released");
+            queue.observers().onRequeued(entry, failed);
             if (isUndeliverableHere(outcome)) {
                 queue.undeliverable.add(entry, consumer);
             }

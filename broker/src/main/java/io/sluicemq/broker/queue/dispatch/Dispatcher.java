@@ -13,7 +13,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.feature.stream.StreamMessages;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.ShardPath;
@@ -301,7 +300,7 @@ public final class Dispatcher {
     /** Assigns an entry that is not among the ready messages to a consumer. */
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
-        queue.tracer.onDelivery(entry, HistoryEventKind.DELIVERED, "");
+        queue.observers().onDelivered(entry);
         ShardPath.inheritDeliveries(entry);
         if (throttle != null) {
             throttle.onDelivered(consumer);
@@ -450,7 +449,7 @@ public final class Dispatcher {
     void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
         QueueEntry copy = entry.copy();
         copy.assignTo(consumer);
-        queue.tracer.onDelivery(copy, HistoryEventKind.READ, "");
+        queue.observers().onCopyDelivered(copy);
         consumer.onDelivered(copy.windowBytes());
         consumerMemory.onDelivered(consumer, copy.message);
         consumerMemory.updateInFlight(consumer);
@@ -464,7 +463,7 @@ public final class Dispatcher {
     /** Delivers a message that stays in the stream. */
     void deliverFromStream(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
-        queue.tracer.onDelivery(entry, HistoryEventKind.READ, "");
+        queue.observers().onCopyDelivered(entry);
         if (!consumer.isPresettled()) {
             entry.markUnsettledInStream();
         }

@@ -135,7 +135,7 @@ public final class EnqueueHandler {
         CommittedMessage.Metadata message = committed.metadata();
         boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
         if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisherId())) {
-            queue.tracer.onDiscarded(committed.historyId(), discardReason(fits, message.publisherId()));
+            queue.observers().onDiscarded(committed.historyId(), discardReason(fits, message.publisherId()));
             if (fits || reserved) {
                 queue.dequeue.releaseAccounts(message.sizeBytes(), charge);
             } else if (charge != null) {
@@ -149,11 +149,7 @@ public final class EnqueueHandler {
             return;
         }
         queue.rates.countIn();
-        if (committed.isRecovered()) {
-            queue.tracer.onEnqueuedUnread(location, message.sizeBytes());
-        } else {
-            queue.tracer.onEnqueued(committed.historyId(), location);
-        }
+        queue.observers().onEnqueuedPaged(committed, location);
         ScheduledMessage entry = new ScheduledMessage(
                 queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
@@ -170,14 +166,14 @@ public final class EnqueueHandler {
     /** Counts a message in the account; returns false if it is dropped instead. */
     private boolean admit(Message message, long position, int share, boolean reserved) {
         if (!overflow.tryCount(message.sizeBytes(), reserved)) {
-            queue.tracer.onDiscarded(message.historyId(), discardReason(false, message.publisherId()));
+            queue.observers().onDiscarded(message.historyId(), discardReason(false, message.publisherId()));
             queue.dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
         if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
                 || (ofSession && !awaitsFirstConsumer && queue.consumers.isEmpty()
                         && !(message.durable() && offlineTopics.test(message.arrivalAddress(queue.id()))))) {
-            queue.tracer.onDiscarded(message.historyId(), discardReason(true, message.publisherId()));
+            queue.observers().onDiscarded(message.historyId(), discardReason(true, message.publisherId()));
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }
@@ -222,7 +218,7 @@ public final class EnqueueHandler {
     }
 
     private void addOrSchedule(Message message, long position, int share) {
-        queue.tracer.onEnqueued(message.historyId(), position);
+        queue.observers().onEnqueued(message, position);
         queue.rates.countIn();
         long expiresAt = expiry.expiresAt(message);
         if (isEarly(message.notBeforeMillis())) {

@@ -93,7 +93,8 @@ public final class PagedMessageRemover {
 
     /** Returns the earliest expiry in epoch milliseconds; {@link Long#MAX_VALUE} if none or expiry is suspended. */
     public long nextExpiry() {
-        if ((pass != null && pass.loading) || queue.tracer.isBehind() || queue.dequeue.deadLetterBacklog().size() > 0
+        if ((pass != null && pass.loading) || queue.observers().isBehind()
+                || queue.dequeue.deadLetterBacklog().size() > 0
                 || queue.deadLetters.hasBlockedDeadLetters()) {
             return QueueEntry.NEVER;
         }
@@ -109,7 +110,7 @@ public final class PagedMessageRemover {
 
     /** Dead-letters or drops one batch of expired messages. */
     public void expireDue(long nowMillis, boolean deadLetters) {
-        if ((pass != null && pass.loading) || queue.tracer.isBehind() || nowMillis < pausedUntilMillis
+        if ((pass != null && pass.loading) || queue.observers().isBehind() || nowMillis < pausedUntilMillis
                 || queue.dequeue.deadLetterBacklog().size() > 0
                 || deadLetters && queue.deadLetters.hasBlockedDeadLetters()) {
             return; // the timer is set again afterwards

@@ -71,7 +71,7 @@ public final class DequeueHandler {
         // A deferral queue uses expiry to pass its messages on to their address.
         boolean passesOn = reason == RemovalReason.EXPIRED && queue.kind() == QueueKind.DEFERRAL;
         countRemoved(passesOn ? RemovalReason.MOVED : reason, 1);
-        queue.tracer.onRemoved(entry, passesOn ? RemovalReason.MOVED : reason);
+        queue.observers().onRemoved(entry, passesOn ? RemovalReason.MOVED : reason);
         if (!entry.isDelivering()) { // a pre-settled entry has yet to reach its consumer
             entry.markRemoved();
         }
@@ -133,7 +133,7 @@ public final class DequeueHandler {
 
     /** Releases an incoming message that the length limit refuses, and dead-letters it if the settings say so. */
     public void refuse(Message message, long position, int share) {
-        queue.tracer.onDiscarded(message.historyId(), "refused: the queue is at its limit");
+        queue.observers().onDiscarded(message.historyId(), "refused: the queue is at its limit");
         if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX
                 && deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
             QueueEntry entry = new QueueEntry(queue, message, 0, QueueEntry.NEVER);

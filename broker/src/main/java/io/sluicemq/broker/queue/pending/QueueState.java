@@ -6,6 +6,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -21,6 +22,8 @@ import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.entry.MessageObserver;
+import io.sluicemq.broker.queue.entry.MessageObservers;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
@@ -65,7 +68,6 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final RateMeter rates;
     public final PendingMessages pending;
     public final DequeueHandler dequeue;
-    public final QueueTracer tracer;
 
     /** Whether a cancelled drain may have left scheduled messages among the ready ones. */
     public boolean mayHaveEarly;
@@ -77,9 +79,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     private final long id;
     private final String name;
     private final QueueKind kind;
+    private final QueueSpec spec;
     private final Loop loop;
     private final CapacityAccount account;
     private SteadyClock clock;
+    private MessageObservers observers = MessageObservers.NONE;
 
     /** The message that was matched last. The reference is weak, because the message may have left message memory. */
     private @Nullable WeakReference<MessageProperties> matched;
@@ -90,6 +94,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.id = definition.id();
         this.name = definition.spec().name();
         this.kind = definition.spec().kind();
+        this.spec = definition.spec();
         this.durable = definition.durable();
         this.owner = definition.owner();
         this.account = definition.account();
@@ -112,7 +117,6 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this);
         this.dequeue = new DequeueHandler(this);
-        this.tracer = new QueueTracer(this);
     }
 
     @Override
@@ -165,9 +169,22 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return "queue '" + name + "' in vhost '" + account.virtualHost() + "'";
     }
 
+    public final MessageObservers observers() {
+        return observers;
+    }
+
+    /** Other loops are certain to find only those observers that were added before the queue became routable. */
+    public final void addObserver(MessageObserver observer) {
+        observers = observers.plus(observer);
+    }
+
     /** See {@link QueueServices#frozen}. */
     public final boolean isFrozen() {
         return services.frozen().getAsBoolean();
+    }
+
+    public final QueueSpec spec() {
+        return spec;
     }
 
     public final QueueKind kind() {

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.pending;
+package io.sluicemq.broker.feature.history;
 
 import static java.util.Objects.requireNonNull;
 
@@ -7,11 +7,16 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.context.HistoryEventKind;
-import io.sluicemq.broker.queue.context.HistorySink;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.HistorySettings;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Map;
@@ -25,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * record is then read for its {@link HistoryId}, and the queue's later events wait, so that they stay in order.
  */
 @LoopOwned
-public final class QueueTracer implements HistorySink.Backlog, QueueJournal.MessageReadCallback {
+public final class QueueTracer implements MessageObserver, QueueJournal.MessageReadCallback {
     private static final int WAITING_BYTES = 128;
     private static final int BATCH = 1024;
     private static final long BATCH_BYTES = 256 << 10;
@@ -38,7 +43,8 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
             Consumer<@Nullable HistoryId> step) {}
 
     private final QueueState queue;
-    private final HistorySink sink;
+    private final HistoryRecorder recorder;
+    private final SnapshotRef<@Nullable HistorySettings> settings = new SnapshotRef<@Nullable HistorySettings>(null);
 
     /** Null unless a read is due or in flight. */
     private @Nullable ArrayDeque<Waiting> waiting;
@@ -49,17 +55,48 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
     /** For the stream of a history, when its latest discarded entry was appended; 0 if there is none since the start. */
     private long discardedUntilMillis;
 
-    QueueTracer(QueueState queue) {
+    public QueueTracer(QueueState queue, HistoryRecorder recorder) {
         this.queue = queue;
-        this.sink = queue.services.messageHistory();
+        this.recorder = recorder;
     }
 
-    /** Call when the queue starts. The IDs of recovered messages are unknown. */
-    public void start() {
+    /** May be called on any loop. */
+    public static QueueTracer of(Queue queue) {
+        return requireNonNull(queue.observer(QueueTracer.class));
+    }
+
+    /** Returns the history that applies to the queue, or null. May be called on any loop. */
+    @Nullable
+    HistorySettings settings() {
+        return settings.get();
+    }
+
+    @Override
+    public void onConfigured(AddressSettings next) {
+        settings.publish(next.historyOf(queue.spec()));
+    }
+
+    /** The IDs of recovered messages are unknown. */
+    @Override
+    public void onStarted() {
         traced |= queue.account().usedMessages() > 0 && queue.kind() != QueueKind.HISTORY;
     }
 
-    public void onEnqueued(@Nullable HistoryId id, long location) {
+    @Override
+    public void onEnqueued(Message message, long location) {
+        recordEnqueued(message.historyId(), location);
+    }
+
+    @Override
+    public void onEnqueuedPaged(CommittedMessage message, long location) {
+        if (message.isRecovered()) {
+            recordUnread(location, message.metadata().sizeBytes(), HistoryEventKind.ENQUEUED, "");
+        } else {
+            recordEnqueued(message.historyId(), location);
+        }
+    }
+
+    private void recordEnqueued(@Nullable HistoryId id, long location) {
         if (id != null) {
             traced = true;
             record(id, HistoryEventKind.ENQUEUED, queue.name(), "",
@@ -67,19 +104,30 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
         }
     }
 
-    /** Like {@link #onEnqueued}, for a message of an XA branch that was recovered. */
-    public void onEnqueuedUnread(long location, int sizeBytes) {
-        recordUnread(location, sizeBytes, HistoryEventKind.ENQUEUED, "");
-    }
-
+    @Override
     public void onDiscarded(@Nullable HistoryId id, String reason) {
         if (id != null) {
             record(id, HistoryEventKind.DISCARDED, queue.name(), "", reason);
         }
     }
 
+    @Override
+    public void onDelivered(QueueEntry entry) {
+        onDelivery(entry, HistoryEventKind.DELIVERED, "");
+    }
+
+    @Override
+    public void onCopyDelivered(QueueEntry entry) {
+        onDelivery(entry, HistoryEventKind.READ, "");
+    }
+
+    @Override
+    public void onRequeued(QueueEntry entry, boolean failed) {
+        onDelivery(entry, HistoryEventKind.RETURNED, failed ? "failed" : "released");
+    }
+
     /** Records an event between an entry and its consumer. */
-    public void onDelivery(QueueEntry entry, HistoryEventKind kind, String reason) {
+    private void onDelivery(QueueEntry entry, HistoryEventKind kind, String reason) {
         if (traced && entry.message.historyId() instanceof HistoryId id) {
             record(id, kind, queue.name(), entry.consumer == null ? "" : entry.consumer.label(), reason);
         }
@@ -89,7 +137,8 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
         return discardedUntilMillis;
     }
 
-    void onRemoved(QueueEntry entry, RemovalReason reason) {
+    @Override
+    public void onRemoved(QueueEntry entry, RemovalReason reason) {
         if (queue.kind() == QueueKind.HISTORY) {
             discardedUntilMillis = Math.max(discardedUntilMillis, queue.clock().toWall(entry.expiresAtMillis));
         }
@@ -107,6 +156,7 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
     }
 
     /** Records a purge or deletion as one event, because it does not read its messages. */
+    @Override
     public void onCleared(RemovalReason reason, long messages) {
         if (messages > 0 && queue.kind() != QueueKind.HISTORY) {
             record(null, HistoryEventKind.CLEARED, queue.name(), "", reason.label(), Long.toString(messages));
@@ -114,6 +164,7 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
     }
 
     /** Returns whether the expiry of paged messages should wait for {@link QueueState#onReadCompleted}. */
+    @Override
     public boolean isBehind() {
         return waiting != null && waiting.size() > BATCH;
     }
@@ -121,38 +172,38 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
     private void record(@Nullable HistoryId id, HistoryEventKind kind, String... texts) {
         long now = queue.loop().currentTimeMillis();
         if (waiting == null) {
-            sink.record(id, now, kind, texts);
+            recorder.record(id, now, kind, texts);
         } else {
-            add(new Waiting(KNOWN, 0, now, WAITING_BYTES, _ -> sink.record(id, now, kind, texts)));
+            add(new Waiting(KNOWN, 0, now, WAITING_BYTES, _ -> recorder.record(id, now, kind, texts)));
         }
     }
 
     private void recordUnread(long location, int sizeBytes, HistoryEventKind kind, String reason) {
-        if (traced && sink.isOn()) {
+        if (traced && recorder.isOn()) {
             long now = queue.loop().currentTimeMillis();
             add(new Waiting(PagedIndex.position(location), sizeBytes, now, WAITING_BYTES, id -> {
                 if (id != null) {
-                    sink.record(id, now, kind, queue.name(), "", reason);
+                    recorder.record(id, now, kind, queue.name(), "", reason);
                 }
             }));
         }
     }
 
     private void add(Waiting event) {
-        if (!sink.tryCharge(event.charge)) {
-            sink.onLost(event.timeMillis);
+        if (!recorder.tryCharge(event.charge)) {
+            recorder.onLost(event.timeMillis);
             return;
         }
         if (waiting == null) {
             waiting = new ArrayDeque<>();
-            sink.backlogs().add(this);
+            recorder.backlogs().add(this);
             queue.loop().execute(this::read);
         }
         waiting.add(event);
     }
 
-    @Override
-    public void afterRecorded(Runnable task) {
+    /** Runs the task once the events that wait now have been recorded. */
+    void afterRecorded(Runnable task) {
         requireNonNull(waiting).add(new Waiting(KNOWN, 0, 0, 0, _ -> queue.loop().execute(task)));
     }
 
@@ -181,7 +232,7 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
         ArrayDeque<Waiting> events = requireNonNull(waiting);
         do {
             Waiting first = events.remove();
-            sink.release(first.charge);
+            recorder.release(first.charge);
             first.step.accept(id);
         } while (!events.isEmpty() && events.element().position == KNOWN);
     }
@@ -192,13 +243,13 @@ public final class QueueTracer implements HistorySink.Backlog, QueueJournal.Mess
         // The queue has released the record, so it may have been deleted.
         if (events.peek() instanceof Waiting first && (failure != null || first.position == KNOWN)) {
             if (first.position != KNOWN) {
-                sink.onLost(first.timeMillis);
+                recorder.onLost(first.timeMillis);
             }
             advance(null);
         }
         if (events.isEmpty()) {
             waiting = null;
-            sink.backlogs().remove(this);
+            recorder.backlogs().remove(this);
         } else {
             queue.loop().execute(this::read);
         }

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.context;
+package io.sluicemq.broker.feature.history;
 
 import java.util.Locale;
 
