@@ -85,7 +85,7 @@ public record AddressStateCollector(
         parts.add(filter.name() != null
                 ? named(filter.name(), filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
-                        context.loop, () -> context.queues, BatchedLoopQuery.QUEUES,
+                        context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES,
                         queue -> queue.kind() == QueueKind.HISTORY ? null : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, filter::includes));
@@ -117,7 +117,7 @@ public record AddressStateCollector(
     /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
     private CompletableFuture<List<AddressView>> resample(List<AccountSample> samples) {
         List<AddressView> results = new ArrayList<>(samples.size());
-        return afterSampleInterval(contexts[0].loop)
+        return afterSampleInterval(contexts[0].loop())
                 .thenCompose(ignored -> resampleFrom(samples, 0, results))
                 .thenApply(ignored -> Collections.unmodifiableList(results));
     }
@@ -144,14 +144,15 @@ public record AddressStateCollector(
         List<CompletableFuture<List<PressureCandidates>>> parts = new ArrayList<>();
         for (LoopContext context : contexts) {
             Map<String, PressureCandidates> found = new HashMap<>();
-            parts.add(BatchedLoopQuery.queryAll(context.loop, () -> context.queues, BatchedLoopQuery.QUEUES, queue -> {
-                CapacityAccount account = queue.account();
-                if (!queue.isRemoved() && isUnderPressure(account)) {
-                    found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
-                            .add(account, () -> AccountSample.of(queue));
-                }
-                return null;
-            }).thenApply(ignored -> List.copyOf(found.values())));
+            parts.add(BatchedLoopQuery
+                    .queryAll(context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES, queue -> {
+                        CapacityAccount account = queue.account();
+                        if (!queue.isRemoved() && isUnderPressure(account)) {
+                            found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
+                                    .add(account, () -> AccountSample.of(queue));
+                        }
+                        return null;
+                    }).thenApply(ignored -> List.copyOf(found.values())));
         }
         for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, AddressStateCollector::isUnderPressure).thenApply(samples -> {
@@ -242,7 +243,7 @@ public record AddressStateCollector(
 
     private static CompletableFuture<List<AccountSample>> named(QueueProxy proxy, AddressFilter filter) {
         return BatchedLoopQuery.query(
-                proxy.home().loop, List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
+                proxy.home().loop(), List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
                 queue -> queueAccount(queue, filter));
     }
 
@@ -268,8 +269,8 @@ public record AddressStateCollector(
 
     private CompletableFuture<List<AccountSample>> sharedAccounts(
             VirtualHost host, Supplier<List<CapacityAccount>> accounts) {
-        return BatchedLoopQuery.query(host.home().loop, () -> {
-            long now = host.home().loop.nanoTime();
+        return BatchedLoopQuery.query(host.home().loop(), () -> {
+            long now = host.home().loop().nanoTime();
             return accounts.get().stream()
                     .map(account -> new SharedAccountSample(account, account.gate().tickets(), now,
                             account.kind().isMulticast() ? host.boundQueues(account) : null))
@@ -293,10 +294,11 @@ public record AddressStateCollector(
             }
         }
         return BatchedLoopQuery.concat(contexts, context -> {
-            Collection<Queue> queues = other.bound() == null ? context.queues : bound.getOrDefault(context, List.of());
+            Collection<Queue> queues =
+                    other.bound() == null ? context.queues() : bound.getOrDefault(context, List.of());
             PriorityQueue<Queue> largest =
                     new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
-            return BatchedLoopQuery.queryAll(context.loop, () -> queues, BatchedLoopQuery.QUEUES, queue -> {
+            return BatchedLoopQuery.queryAll(context.loop(), () -> queues, BatchedLoopQuery.QUEUES, queue -> {
                 if (!queue.isRemoved() && queue.account().virtualHost().equals(host.name())) {
                     largest.add(queue);
                     if (largest.size() > max) {
@@ -305,7 +307,7 @@ public record AddressStateCollector(
                 }
                 return null;
             }).thenCompose(ignored -> BatchedLoopQuery.query(
-                    context.loop, List.copyOf(largest), BatchedLoopQuery.QUEUES, QueueSample::of));
+                    context.loop(), List.copyOf(largest), BatchedLoopQuery.QUEUES, QueueSample::of));
         }).thenApply(all -> all.stream()
                 .sorted(Comparator.comparingLong(each -> -each.queue().account().usedBytes()))
                 .limit(max)
@@ -336,7 +338,7 @@ public record AddressStateCollector(
         CompletableFuture<List<long[]>> credit = account.creditHolders() == 0
                 ? CompletableFuture.completedFuture(List.of())
                 : BatchedLoopQuery.onLoops(
-                        contexts, context -> sessions[context.loop.index()].credits().reservedIn(account));
+                        contexts, context -> sessions[context.loop().index()].credits().reservedIn(account));
         return waiting.thenCombine(credit, (producers, reserved) -> new AddressView(
                 account.virtualHost(), account.name(), account.kind().label(),
                 AdminViewMapper.limits(account.baseLimits()),

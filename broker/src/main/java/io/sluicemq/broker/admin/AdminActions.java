@@ -146,12 +146,12 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
         Callback<BrokerSession> connected = Callback.of(opened -> {
             ServerSession session = (ServerSession) opened;
             action.session = session;
-            future.whenComplete((result, failure) -> context.loop.execute(() -> end(session)));
+            future.whenComplete((result, failure) -> context.loop().execute(() -> end(session)));
             if (!action.isDone()) {
                 action.guarded(() -> operation.accept(action));
             }
         }, action::failed);
-        context.loop.execute(() -> action.guarded(() -> engine.connect(spec, context.loop, connected)));
+        context.loop().execute(() -> action.guarded(() -> engine.connect(spec, context.loop(), connected)));
         return future;
     }
 

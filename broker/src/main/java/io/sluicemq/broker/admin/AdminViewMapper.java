@@ -38,8 +38,8 @@ final class AdminViewMapper {
     }
 
     static LoopView loop(LoopContext context, SessionRegistry sessions, long requestedNanos) {
-        return new LoopView(context.loop.index(), context.queues.size(), sessions.all().size(),
-                Math.max(0, context.loop.nanoTime() - requestedNanos));
+        return new LoopView(context.loop().index(), context.queues().size(), sessions.all().size(),
+                Math.max(0, context.loop().nanoTime() - requestedNanos));
     }
 
     static QueueDescriptor info(String virtualHost, QueueProxy proxy) {

@@ -66,7 +66,7 @@ public final class BatchedQueueQuery {
         }
         List<CompletableFuture<List<IndexedResult<T>>>> parts = new ArrayList<>();
         byLoop.forEach((context, queues) -> parts.add(BatchedLoopQuery.query(
-                context.loop, queues, BatchedLoopQuery.QUEUES,
+                context.loop(), queues, BatchedLoopQuery.QUEUES,
                 each -> each.queue().isRemoved()
                         ? null
                         : new IndexedResult<>(each.index(), query.apply(each.info(), each.queue())))));

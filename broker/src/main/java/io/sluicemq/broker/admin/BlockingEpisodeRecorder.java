@@ -50,7 +50,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     // ---- addresses
 
     private BlockingEpisodeBuffer episodesOf(CapacityAccount account) {
-        return contexts[account.home().index()].metrics.episodes;
+        return contexts[account.home().index()].metrics().episodes();
     }
 
     private static Subject subjectOf(CapacityAccount account) {
@@ -80,7 +80,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         });
         episodesOf(account).addProducer(subject, account.virtualHost(),
                 () -> ticket.requester().producer() + " of " + ticket.requester().client());
-        EventSource events = contexts[account.home().index()].metrics.events;
+        EventSource events = contexts[account.home().index()].metrics().events();
         if (!ticket.internal() && events.isObserved(account.virtualHost())) {
             events.onBlocked(account, account.virtualHost(), account.name(), ticket.requester().connection(),
                     ticket.requester().producer(), account.blockedBy());
@@ -90,13 +90,13 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     @Override
     public void onUnblocked(CapacityAccount account) {
         episodesOf(account).onUnblocked(subjectOf(account));
-        contexts[account.home().index()].metrics.events.onUnblocked(account);
+        contexts[account.home().index()].metrics().events().onUnblocked(account);
     }
 
     @Override
     public void onLogged(CapacityRequest ticket) {
         CapacityAccount account = ticket.account();
-        contexts[account.home().index()].metrics.events.emit(
+        contexts[account.home().index()].metrics().events().emit(
                 BrokerEvent.Kind.LIMIT_REACHED, account.virtualHost(), account.name(),
                 ticket.requester().client() + ", " + ticket.requester().producer() + " is blocked on "
                         + account.kind().label() + " '" + account.name() + "': " + account.blockedBy());
@@ -138,19 +138,19 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
 
     @Override
     public void onAlarmsChanged() {
-        ResourceAlarmMonitor alarms = contexts[0].alarms;
+        ResourceAlarmMonitor alarms = contexts[0].alarms();
         update(MEMORY, alarms.hasMemoryAlarm());
         update(DISK, alarms.hasAnyDiskAlarm());
     }
 
     private void update(Subject alarm, boolean active) {
         if (!active) {
-            contexts[0].metrics.episodes.onUnblocked(alarm);
-            contexts[0].metrics.events.onUnblocked(alarm);
+            contexts[0].metrics().episodes().onUnblocked(alarm);
+            contexts[0].metrics().events().onUnblocked(alarm);
             return;
         }
-        ResourceAlarmMonitor alarms = contexts[0].alarms;
-        contexts[0].metrics.episodes.onBlocked(alarm, new CauseSampler() {
+        ResourceAlarmMonitor alarms = contexts[0].alarms();
+        contexts[0].metrics().episodes().onBlocked(alarm, new CauseSampler() {
             @Override
             public String reason() {
                 return (alarm.equals(MEMORY) ? alarms.memoryReason() : alarms.diskReason()) + "; "
@@ -160,8 +160,8 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
             @Override
             public CompletableFuture<List<Note>> causes(boolean lasting) {
                 return EngineAdmin.largestHolders(contexts, context -> alarm.equals(MEMORY)
-                        ? context.memory.holders().largestInMemory()
-                        : context.memory.holders().largestOnDisk())
+                        ? context.memory().holders().largestInMemory()
+                        : context.memory().holders().largestOnDisk())
                         .thenApply(holders -> holders.stream()
                                 .map(each -> new Note(each.virtualHost(), "held by " + each.description()))
                                 .toList());
@@ -173,12 +173,12 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     public void onSessionBlocked(Loop loop, boolean byDisk, String virtualHost, String connection) {
         LoopContext first = contexts[0];
         Subject alarm = byDisk ? DISK : MEMORY;
-        loop.send(first.loop, () -> {
-            first.metrics.episodes.addProducer(alarm, virtualHost, () -> connection);
-            boolean active = byDisk ? first.alarms.hasAnyDiskAlarm() : first.alarms.hasMemoryAlarm();
-            if (active && first.metrics.events.isObserved(virtualHost)) {
-                first.metrics.events.onBlocked(alarm, virtualHost, "", connection, "",
-                        String.valueOf(byDisk ? first.alarms.diskReason() : first.alarms.memoryReason()));
+        loop.send(first.loop(), () -> {
+            first.metrics().episodes().addProducer(alarm, virtualHost, () -> connection);
+            boolean active = byDisk ? first.alarms().hasAnyDiskAlarm() : first.alarms().hasMemoryAlarm();
+            if (active && first.metrics().events().isObserved(virtualHost)) {
+                first.metrics().events().onBlocked(alarm, virtualHost, "", connection, "",
+                        String.valueOf(byDisk ? first.alarms().diskReason() : first.alarms().memoryReason()));
             }
         });
     }

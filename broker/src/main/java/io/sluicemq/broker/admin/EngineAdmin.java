@@ -132,10 +132,10 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<BrokerOverview> overview() {
-        long requestedNanos = contexts[0].loop.nanoTime();
+        long requestedNanos = contexts[0].loop().nanoTime();
         CompletableFuture<List<LoopOverview>> parts = BatchedLoopQuery.onLoops(
-                contexts, context -> LoopOverview.of(context, sessions[context.loop.index()], requestedNanos));
-        return parts.thenCombine(contexts[0].alarms.query(), (all, alarm) -> {
+                contexts, context -> LoopOverview.of(context, sessions[context.loop().index()], requestedNanos));
+        return parts.thenCombine(contexts[0].alarms().query(), (all, alarm) -> {
             BrokerCounters counters = BrokerCounters.ZERO;
             MessageRates rates = MessageRates.NONE;
             List<LoopView> loops = new ArrayList<>();
@@ -145,7 +145,7 @@ public final class EngineAdmin implements BrokerAdmin {
                 loops.add(part.view());
             }
             return new BrokerOverview(
-                    counters.values(), rates, counters.messageBytes(), contexts[0].memory.budget().budgetBytes(),
+                    counters.values(), rates, counters.messageBytes(), contexts[0].memory().budget().budgetBytes(),
                     alarm, loops);
         });
     }
@@ -167,7 +167,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
         static LoopOverview of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
             return new LoopOverview(
-                    context.metrics.snapshot(), context.metrics.rates(),
+                    context.metrics().snapshot(), context.metrics().rates(),
                     AdminViewMapper.loop(context, sessions, requestedNanos));
         }
     }
@@ -315,8 +315,8 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<ConnectionView>> connections() {
         return BatchedLoopQuery.concat(contexts, context -> {
-            SessionRegistry registry = sessions[context.loop.index()];
-            return BatchedLoopQuery.queryAll(context.loop, registry::all, BatchedLoopQuery.CONNECTIONS,
+            SessionRegistry registry = sessions[context.loop().index()];
+            return BatchedLoopQuery.queryAll(context.loop(), registry::all, BatchedLoopQuery.CONNECTIONS,
                     session -> registry.all().contains(session) ? session.view() : null);
         });
     }
@@ -335,7 +335,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm() {
-        return contexts[0].alarms.query();
+        return contexts[0].alarms().query();
     }
 
     @Override
@@ -353,23 +353,24 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     private static List<ResourceHolderView> resourceHolders(LoopContext context) {
-        if (context.alarms.hasMemoryAlarm()) {
-            return context.memory.holders().largestInMemory();
+        if (context.alarms().hasMemoryAlarm()) {
+            return context.memory().holders().largestInMemory();
         }
-        return context.alarms.hasAnyDiskAlarm() ? context.memory.holders().largestOnDisk() : List.of();
+        return context.alarms().hasAnyDiskAlarm() ? context.memory().holders().largestOnDisk() : List.of();
     }
 
     @Override
     public CompletableFuture<List<BrokerEvent>> events() {
-        return BatchedLoopQuery.onLoops(contexts, each -> each.metrics.recentEvents.all()).thenApply(all -> all.stream()
-                .flatMap(List::stream)
-                .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
-                .toList());
+        return BatchedLoopQuery.onLoops(contexts, each -> each.metrics().recentEvents().all())
+                .thenApply(all -> all.stream()
+                        .flatMap(List::stream)
+                        .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
+                        .toList());
     }
 
     @Override
     public CompletableFuture<List<UnroutedView>> unrouted() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.unrouted.all())
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().unrouted().all())
                 .thenApply(all -> all.stream()
                         .flatMap(List::stream)
                         .collect(Collectors.toMap(
@@ -382,7 +383,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<BlockingHistory> blockingHistory() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.episodes.snapshot())
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().episodes().snapshot())
                 .thenApply(all -> all.stream().reduce(BlockingHistory.NONE, BlockingHistory::plus));
     }
 
@@ -391,15 +392,15 @@ public final class EngineAdmin implements BrokerAdmin {
         Predicate<String> exists = host -> host.isEmpty() || hosts.containsKey(host);
         return BatchedLoopQuery.onLoops(contexts, context -> {
             // Each loop takes a share of the episodes, because each has only a share of the memory.
-            context.metrics.episodes.restore(new BlockingHistory(blocking.sinceMillis(),
+            context.metrics().episodes().restore(new BlockingHistory(blocking.sinceMillis(),
                     IntStream.range(0, blocking.episodes().size())
-                            .filter(index -> index % contexts.length == context.loop.index())
+                            .filter(index -> index % contexts.length == context.loop().index())
                             .mapToObj(blocking.episodes()::get)
                             .filter(each -> exists.test(each.subject().virtualHost()))
                             .toList(),
                     blocking.evictions().stream().filter(each -> exists.test(each.virtualHost())).toList()));
             events.stream().filter(each -> context == contexts[0] && exists.test(each.virtualHost()))
-                    .forEach(context.metrics.recentEvents::add);
+                    .forEach(context.metrics().recentEvents()::add);
             return true;
         });
     }
@@ -425,13 +426,13 @@ public final class EngineAdmin implements BrokerAdmin {
 
     private CompletableFuture<List<TrafficSample>> traffic(
             LoopContext[] loops, Function<TrafficHistory, List<TrafficSample>> query) {
-        return BatchedLoopQuery.onLoops(loops, context -> query.apply(context.metrics.history)).thenCompose(
-                parts -> BatchedLoopQuery.query(contexts[0].loop, () -> contexts[0].metrics.history.sum(parts)));
+        return BatchedLoopQuery.onLoops(loops, context -> query.apply(context.metrics().history())).thenCompose(
+                parts -> BatchedLoopQuery.query(contexts[0].loop(), () -> contexts[0].metrics().history().sum(parts)));
     }
 
     @Override
     public void recordEvent(BrokerEvent.Kind kind, String virtualHost, String subject, String text) {
-        contexts[0].loop.execute(() -> contexts[0].metrics.events.emit(kind, virtualHost, subject, text));
+        contexts[0].loop().execute(() -> contexts[0].metrics().events().emit(kind, virtualHost, subject, text));
     }
 
     // ---- actions
@@ -624,7 +625,7 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<Boolean> closeConnection(AdminCaller caller, String name, String reason) {
         CompletableFuture<List<Boolean>> results = BatchedLoopQuery.onLoops(
-                contexts, context -> sessions[context.loop.index()].forceClose(name, caller, reason));
+                contexts, context -> sessions[context.loop().index()].forceClose(name, caller, reason));
         return results.thenApply(found -> {
             boolean closed = found.contains(true);
             if (closed) {

@@ -54,7 +54,7 @@ record EngineDiagnostics(Function<String, VirtualHost> hosts, LoopContext[] cont
                 }
                 kept.remove();
             }
-            kept.add(backlog.explain(contexts[queue.loop().index()].disk.remainingBytes(queue)));
+            kept.add(backlog.explain(contexts[queue.loop().index()].disk().remainingBytes(queue)));
         }
 
         Ranking ranking() {
@@ -66,7 +66,7 @@ record EngineDiagnostics(Function<String, VirtualHost> hosts, LoopContext[] cont
     public CompletableFuture<Map<String, Ranking>> incidents() {
         return BatchedLoopQuery.concat(contexts, context -> {
             Map<String, TopBacklogs> found = new HashMap<>();
-            return BatchedLoopQuery.queryAll(context.loop, () -> context.queues, BatchedLoopQuery.QUEUES, queue -> {
+            return BatchedLoopQuery.queryAll(context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES, queue -> {
                 if (queue.backlog().isIncident()) {
                     found.computeIfAbsent(queue.account().virtualHost(), _ -> new TopBacklogs()).add(queue);
                 }
@@ -88,7 +88,8 @@ record EngineDiagnostics(Function<String, VirtualHost> hosts, LoopContext[] cont
     @Override
     public CompletableFuture<List<UnroutedProducerView>> unroutedProducers() {
         return BatchedLoopQuery.concat(
-                contexts, context -> BatchedLoopQuery.query(context.loop, context.metrics.unroutedProducers::all));
+                contexts,
+                context -> BatchedLoopQuery.query(context.loop(), context.metrics().unroutedProducers()::all));
     }
 
     private RouteInspector inspector(String virtualHost) {

@@ -58,12 +58,12 @@ final class HistoryScanner {
      */
     private record Section(String after, String lastBlock, int blocks, long summary) {}
 
-    final HistoryAccess access;
-    final List<MessageHistory> histories;
-    final @Nullable MessageFilter filter;
+    private final HistoryAccess access;
+    private final List<MessageHistory> histories;
+    private final @Nullable MessageFilter filter;
 
     /** The reasons for which the result may lack messages or events. */
-    final Set<String> incomplete = new LinkedHashSet<>();
+    private final Set<String> incomplete = new LinkedHashSet<>();
 
     private final AdminActions.AdminAction<?> action;
     private final ServerSession session;
@@ -81,7 +81,7 @@ final class HistoryScanner {
         this.session = action.session();
         this.memoryBytes = memoryBytes;
         this.access = session.consumers().historyAccess();
-        this.histories = session.host().histories.catalog().all();
+        this.histories = session.host().histories().catalog().all();
         this.filter =
                 MessageCursor.parse(session, query.selector(), BrokerError.Kind.VIRTUAL_HOST, session.virtualHost());
         if (histories.isEmpty()) {
@@ -95,13 +95,30 @@ final class HistoryScanner {
         action.onEnd(() -> share().acquire(-chargedBytes));
     }
 
+    HistoryAccess access() {
+        return access;
+    }
+
+    List<MessageHistory> histories() {
+        return histories;
+    }
+
+    @Nullable
+    MessageFilter filter() {
+        return filter;
+    }
+
+    Set<String> incomplete() {
+        return incomplete;
+    }
+
     private Share share() {
         return session.producers().share(Resource.SEARCH_INDEX_MEMORY);
     }
 
     /** Continues once the streams have the events so far. */
     void start(Runnable then) {
-        var _ = session.host().histories.flush().thenAccept(complete -> session.loop().execute(() -> {
+        var _ = session.host().histories().flush().thenAccept(complete -> session.loop().execute(() -> {
             if (!complete) {
                 incomplete.add("the latest events wait for capacity in the journal");
             }
@@ -185,7 +202,7 @@ final class HistoryScanner {
         private final Iterator<Match> blocks;
         private final Consumer<EventBlockReader> visitor;
         private final LongConsumer then;
-        private final WorkScheduler scheduler = session.context().matching;
+        private final WorkScheduler scheduler = session.context().matching();
         private @Nullable EventBlockReader events;
         private long summary;
 
@@ -258,7 +275,7 @@ final class HistoryScanner {
                 scan.next(max, slice -> {
                     truncated = requireNonNull(stream.queue().stream()).firstOffset() > 0;
                     discardedUntilMillis = QueueTracer.of(stream.queue()).discardedUntilMillis();
-                    stream.home().loop.send(session.loop(), () -> action.guarded(() -> then.accept(slice)));
+                    stream.home().loop().send(session.loop(), () -> action.guarded(() -> then.accept(slice)));
                 });
             });
         }

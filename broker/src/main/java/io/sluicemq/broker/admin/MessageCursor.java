@@ -91,7 +91,7 @@ final class MessageCursor {
             MessageScan running =
                     started != null ? started : scanned.queue().scan(selection, filter, start, taker, unique);
             running.next(max, slice -> {
-                Runnable reply = () -> scanned.home().loop.send(session.loop(), () -> onSlice(running, slice, then));
+                Runnable reply = () -> scanned.home().loop().send(session.loop(), () -> onSlice(running, slice, then));
                 if (taker == null && !slice.matches().isEmpty() && scanned.queue().journal().isReplicated()) {
                     scanned.whenDurable(reply); // a failover could undo a message that is not replicated yet
                 } else {
@@ -134,7 +134,7 @@ final class MessageCursor {
             String next = proxy.queue().account().gate().tickets().stream()
                     .map(ticket -> ticket.requester().deferredIn()).filter(Objects::nonNull).map(CapacityAccount::name)
                     .filter(each -> each.compareTo(current) > 0).min(String::compareTo).orElse("");
-            proxy.home().loop.send(session.loop(), () -> {
+            proxy.home().loop().send(session.loop(), () -> {
                 deferral = next;
                 after = "";
                 scan = null;

@@ -49,7 +49,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         boolean awaitsConsumers =
                 !queue.options().nonDestructive() && !queue.options().stream()
                         && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
-        int readPeriod = 1 + contexts[queue.loop().index()].queues.size() / AGE_READS_PER_LOOP;
+        int readPeriod = 1 + contexts[queue.loop().index()].queues().size() / AGE_READS_PER_LOOP;
         long oldest = awaitsConsumers
                 ? queue.gauges().sampleOldestMillis(readPeriod, Objects.hash(info.virtualHost(), info.name()))
                 : -1;
@@ -94,19 +94,19 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
 
         static LoopSample of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
             Map<String, ProtocolMetrics> protocols = new TreeMap<>();
-            context.metrics.protocols.forEach((name, counts) -> protocols.put(
-                    name, new ProtocolMetrics(counts.connections, counts.channels, counts.consumers)));
+            context.metrics().protocols().forEach((name, counts) -> protocols.put(
+                    name, new ProtocolMetrics(counts.connections(), counts.channels(), counts.consumers())));
             Map<String, Long> slow = new LinkedHashMap<>();
             for (SlowConsumerEvent.Action action : SlowConsumerEvent.Action.values()) {
                 slow.put(
                         action.name().toLowerCase(Locale.ROOT).replace('_', '-'),
-                        context.metrics.slowConsumers.found(action));
+                        context.metrics().slowConsumers().found(action));
             }
             return new LoopSample(
-                    context.metrics.snapshot(),
+                    context.metrics().snapshot(),
                     AdminViewMapper.loop(context, sessions, requestedNanos),
-                    protocols, slow, context.alarms.totalNanos(), context.metrics.confirmMetrics.latencyNanos(),
-                    context.metrics.blockedNanos.snapshot(), sessions.credits().size());
+                    protocols, slow, context.alarms().totalNanos(), context.metrics().confirmMetrics().latencyNanos(),
+                    context.metrics().blockedNanos().snapshot(), sessions.credits().size());
         }
     }
 
@@ -116,12 +116,12 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
                 List.copyOf(hosts).stream().map(this::sharedAccounts).toList());
         CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(contexts, context -> {
-            CreditRegistry credits = sessions[context.loop.index()].credits();
-            return BatchedLoopQuery.queryAll(context.loop, credits::accounts, BatchedLoopQuery.QUEUES,
+            CreditRegistry credits = sessions[context.loop().index()].credits();
+            return BatchedLoopQuery.queryAll(context.loop(), credits::accounts, BatchedLoopQuery.QUEUES,
                     account -> new ReservedCredit(account, credits.reservedIn(account)));
         });
         return CompletableFuture.allOf(queues, others, reserved, loops)
-                .thenCombine(contexts[0].alarms.query(), (ignored, alarm) -> {
+                .thenCombine(contexts[0].alarms().query(), (ignored, alarm) -> {
                     Map<CapacityAccount, long[]> credit = new IdentityHashMap<>();
                     for (ReservedCredit each : reserved.resultNow()) {
                         credit.merge(each.account(), each.amounts(), (a, b) -> new long[] {a[0] + b[0], a[1] + b[1]});
@@ -139,17 +139,17 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     /** Must be the first query, so that the measured loop latency excludes the other queries. */
     private CompletableFuture<List<LoopSample>> loops() {
         return BatchedLoopQuery.concat(contexts, context -> {
-            long requestedNanos = context.loop.nanoTime();
-            return BatchedLoopQuery.query(context.loop,
-                    () -> List.of(LoopSample.of(context, sessions[context.loop.index()], requestedNanos)));
+            long requestedNanos = context.loop().nanoTime();
+            return BatchedLoopQuery.query(context.loop(),
+                    () -> List.of(LoopSample.of(context, sessions[context.loop().index()], requestedNanos)));
         });
     }
 
     /** The exchange and virtual host accounts. */
     private CompletableFuture<List<AccountSample>> sharedAccounts(VirtualHost host) {
         return BatchedLoopQuery.query(
-                host.home().loop, host.sharedAccounts(), BatchedLoopQuery.QUEUES,
-                account -> AccountSample.of(account, host.home().loop.nanoTime()).orElse(null));
+                host.home().loop(), host.sharedAccounts(), BatchedLoopQuery.QUEUES,
+                account -> AccountSample.of(account, host.home().loop().nanoTime()).orElse(null));
     }
 
     private MetricsSnapshot sum(
@@ -167,7 +167,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
             each.protocols().forEach((name, counts) -> protocols.merge(name, counts, ProtocolMetrics::plus));
             each.slow().forEach((action, count) -> slow.merge(action, count, Long::sum));
         }
-        MemoryBudget memory = contexts[0].memory.budget();
+        MemoryBudget memory = contexts[0].memory().budget();
         return new MetricsSnapshot(
                 counters.values(), counters.removals(), memory.budgetBytes(), memory.transactionBytes().sum(),
                 memory.of(Resource.DUPLICATE_IDS).used() + memory.of(Resource.PRODUCER_SEQUENCES).used(),

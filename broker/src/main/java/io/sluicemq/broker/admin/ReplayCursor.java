@@ -43,13 +43,13 @@ final class ReplayCursor {
         this.query = query;
         this.selection = new ReplaySelection(queue, query, action.session().consumers().historyAccess());
         this.scanner = new HistoryScanner(action, query, () -> named.memoryBytes() + selection.memoryBytes());
-        this.remaining = scanner.histories.iterator();
+        this.remaining = scanner.histories().iterator();
     }
 
     /** Fetches up to {@code max} further messages. Each call checks the permissions again. */
     void next(int max, Consumer<Slice> then) {
         if (!query.reason().equals(HistoryQuery.UNROUTED) // such messages are checked one by one
-                && scanner.access.checkReplay(queue) instanceof BrokerError refusal) {
+                && scanner.access().checkReplay(queue) instanceof BrokerError refusal) {
             then.accept(new Slice(List.of(), 0, 0, null, 0, refusal));
         } else if (messages == null) {
             MessageHistory history = remaining.next();
@@ -75,7 +75,7 @@ final class ReplayCursor {
     }
 
     private void select(MessageHistory history, Runnable then) {
-        selection = new ReplaySelection(queue, query, scanner.access);
+        selection = new ReplaySelection(queue, query, scanner.access());
         scanner.forEachEvent(history, event -> {
             if (query.ids().isEmpty() || event.number() == 0 || named.contains(event.number())) {
                 selection.accept(event);
@@ -86,7 +86,7 @@ final class ReplayCursor {
             clearedAndKnown += selection.clearedAndKnown();
             unseen = selection.selected().size();
             messages = scanner.new Cursor(history.messages(), this::isSelected,
-                    scanner.filter == null ? null : new UnindexedFilter(scanner.filter));
+                    scanner.filter() == null ? null : new UnindexedFilter(scanner.filter()));
             then.run();
         });
     }
@@ -104,14 +104,14 @@ final class ReplayCursor {
             messages = null;
             earlierTotal = total;
             if (unseen > 0) {
-                scanner.incomplete
+                scanner.incomplete()
                         .add("the content of " + CountFormat.format(unseen, "message") + " is not in the history");
-                missing = scanner.filter == null ? Math.clamp(unseen, 0, Integer.MAX_VALUE) : 0;
+                missing = scanner.filter() == null ? Math.clamp(unseen, 0, Integer.MAX_VALUE) : 0;
             }
         }
         boolean ended = messages == null && !remaining.hasNext();
         if (ended && query.ids().isEmpty() && cleared > clearedAndKnown) {
-            scanner.incomplete.add("no history has " + (cleared - clearedAndKnown) + " of the removed messages");
+            scanner.incomplete().add("no history has " + (cleared - clearedAndKnown) + " of the removed messages");
         }
         return new Slice(slice.matches(), slice.examined(), missing, ended ? null : "", total, slice.error());
     }
@@ -119,7 +119,9 @@ final class ReplayCursor {
     /** Returns why the replay may lack messages, or null. */
     @Nullable
     BrokerError incompleteness() {
-        return scanner.incomplete.isEmpty() ? null : new BrokerError.Unavailable(String.join("; ", scanner.incomplete));
+        return scanner.incomplete().isEmpty()
+                ? null
+                : new BrokerError.Unavailable(String.join("; ", scanner.incomplete()));
     }
 
     /** Keeps the search index from skipping messages, which would then count as missing. */

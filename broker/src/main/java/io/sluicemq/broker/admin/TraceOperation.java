@@ -56,7 +56,7 @@ final class TraceOperation {
         this.formats = action.session().host().config()::format;
         this.scanner = new HistoryScanner(action, query, () -> satisfySelector.memoryBytes() + matches.memoryBytes()
                 + timelines.values().stream().mapToLong(MessageTimeline::memoryBytes).sum());
-        this.remaining = scanner.histories.iterator();
+        this.remaining = scanner.histories().iterator();
     }
 
     void start() {
@@ -66,14 +66,14 @@ final class TraceOperation {
     private void nextHistory() {
         if (!remaining.hasNext()) {
             action.done(new MessageTrace.Result(
-                    List.copyOf(traces), matchCount - traces.size(), sinceMillis, List.copyOf(scanner.incomplete)));
+                    List.copyOf(traces), matchCount - traces.size(), sinceMillis, List.copyOf(scanner.incomplete())));
             return;
         }
         findSends(remaining.next(), false);
     }
 
     private void searchMessages(MessageHistory history, HistoryCoverage coverage) {
-        HistoryScanner.Cursor messages = scanner.new Cursor(history.messages(), _ -> true, scanner.filter);
+        HistoryScanner.Cursor messages = scanner.new Cursor(history.messages(), _ -> true, scanner.filter());
         messages.forEach(each -> satisfySelector.set(requireNonNull(each.historyId()).number(), true), () -> {
             if (messages.isTruncated() || coverage.lacksContents()) {
                 scanner.report(history, "a selector cannot find a message with large headers once its content is lost");
@@ -113,7 +113,7 @@ final class TraceOperation {
     private boolean isNewMatch(EventBlockReader event) {
         return event.kind().isSend() && query.covers(event.timeMillis())
                 && (query.ids().isEmpty() || event.hasAny(keys))
-                && (scanner.filter == null || satisfies(event, scanner.filter))
+                && (scanner.filter() == null || satisfies(event, scanner.filter()))
                 && !matches.contains(event.number()) && isVisible(event);
     }
 
@@ -128,11 +128,11 @@ final class TraceOperation {
 
     private boolean isVisible(EventBlockReader send) {
         scanner.addWork(SEND_COST);
-        return send.isVisible(scanner.access);
+        return send.isVisible(scanner.access());
     }
 
     private void follow(MessageHistory history, ArrayDeque<Long> numbers, HistoryCoverage coverage) {
-        numbers.forEach(number -> timelines.put(number, new MessageTimeline(scanner.access)));
+        numbers.forEach(number -> timelines.put(number, new MessageTimeline(scanner.access())));
         scanner.revisit(history, numbers, event -> {
             if (event.kind() == HistoryEventKind.CLEARED || event.kind() == HistoryEventKind.RESTARTED) {
                 scanner.addWork(HistoryScanner.EVENT_COST * timelines.size());

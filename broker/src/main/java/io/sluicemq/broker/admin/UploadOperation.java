@@ -29,13 +29,13 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
             BiFunction<Message, CompletableFuture<?>, CompletableFuture<MessageOperationStatus>> importer) {
         this.importer = importer;
         this.context = context;
-        this.writer = context.bodies.openWriter(this);
+        this.writer = context.bodies().openWriter(this);
     }
 
     @Override
     public CompletableFuture<@Nullable Void> write(byte[] piece) {
         CompletableFuture<@Nullable Void> result = new CompletableFuture<>();
-        context.loop.execute(() -> {
+        context.loop().execute(() -> {
             written = result;
             if (failure != null) {
                 onFailed(failure);
@@ -60,7 +60,7 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
     @Override
     public CompletableFuture<MessageOperationStatus> finish(Message message, CompletableFuture<?> cancellation) {
         CompletableFuture<Message> result = new CompletableFuture<>();
-        context.loop.execute(() -> writer.finish(Callback.of(body -> {
+        context.loop().execute(() -> writer.finish(Callback.of(body -> {
             result.complete(message.withBody(body, writer.prefix()));
         }, error -> result.completeExceptionally(new OperationRejectedException(error)))));
         return result.thenCompose(
@@ -69,6 +69,6 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
 
     @Override
     public void close() {
-        context.loop.execute(writer::abort);
+        context.loop().execute(writer::abort);
     }
 }

@@ -110,7 +110,7 @@ public final class CheckpointCoordinator {
         this.barriers = new int[contexts.length];
         this.journal = journal;
         this.compaction = compaction;
-        this.home = contexts[0].loop;
+        this.home = contexts[0].loop();
         this.reclaimTimer = new OneShotTimer(home);
         this.minInterval = Math.max(MIN_INTERVAL_BYTES, journal.options().segmentBytes() / CHECKPOINTS_PER_SEGMENT);
         this.interval = minInterval;
@@ -126,11 +126,11 @@ public final class CheckpointCoordinator {
 
     /** Draining and a large fan-out barely grow the journal, but add to the memory that recovery needs. */
     private void watchIndexChanges() {
-        long fitting = contexts[0].memory.budget().budgetBytes() / MEMORY_BYTES_PER_CHANGED_ENTRY / contexts.length;
+        long fitting = contexts[0].memory().budget().budgetBytes() / MEMORY_BYTES_PER_CHANGED_ENTRY / contexts.length;
         // The large checkpoints of many queues must not be written continuously.
         long entries = Math.clamp(Math.max(fitting, lastBytes / Long.BYTES), MIN_CHANGED_ENTRIES, MAX_CHANGED_ENTRIES);
         for (LoopContext context : contexts) {
-            home.send(context.loop, () -> context.journal().watchIndexChanges(entries,
+            home.send(context.loop(), () -> context.journal().watchIndexChanges(entries,
                     () -> home.execute(() -> checkpointNow(() -> {}))));
         }
     }
@@ -143,7 +143,7 @@ public final class CheckpointCoordinator {
     private void scheduleAt(long at) {
         for (LoopContext context : contexts) {
             // Use a separate task: the callback fires during a publish, before its queues have the message.
-            home.send(context.loop, () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
+            home.send(context.loop(), () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
         }
     }
 
@@ -238,14 +238,14 @@ public final class CheckpointCoordinator {
         watchIndexChanges();
         ConcurrentCounter entries = new ConcurrentCounter();
         entries.add(Math.max(MIN_CHANGED_ENTRIES,
-                contexts[0].memory.budget().budgetBytes() / MEMORY_BYTES_PER_FAN_OUT_ENTRY));
+                contexts[0].memory().budget().budgetBytes() / MEMORY_BYTES_PER_FAN_OUT_ENTRY));
         limitFanOut(entries);
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
-            home.send(from.loop, () -> from.afterSlicedTasks(() -> {
+            home.send(from.loop(), () -> from.afterSlicedTasks(() -> {
                 for (LoopContext to : contexts) {
-                    from.loop.send(to.loop, () -> onBarrier(to));
+                    from.loop().send(to.loop(), () -> onBarrier(to));
                 }
             }));
         }
@@ -253,14 +253,14 @@ public final class CheckpointCoordinator {
 
     private void limitFanOut(@Nullable ConcurrentCounter entries) {
         for (LoopContext context : contexts) {
-            context.loop.execute(() -> context.journal().limitFanOut(entries));
+            context.loop().execute(() -> context.journal().limitFanOut(entries));
         }
     }
 
     private void onBarrier(LoopContext at) {
-        if (++barriers[at.loop.index()] == contexts.length) {
-            barriers[at.loop.index()] = 0;
-            at.loop.send(home, () -> {
+        if (++barriers[at.loop().index()] == contexts.length) {
+            barriers[at.loop().index()] = 0;
+            at.loop().send(home, () -> {
                 if (++loopsAtBarrier == contexts.length) {
                     collect();
                 }
@@ -270,7 +270,7 @@ public final class CheckpointCoordinator {
 
     private void collect() {
         compaction.encode(home, this::append);
-        CheckpointChunks.duplicateIds(contexts[0].duplicateIds.durableIds(), this::append);
+        CheckpointChunks.duplicateIds(contexts[0].duplicateIds().durableIds(), this::append);
         collectBodies(journal.chunks().snapshot());
     }
 
@@ -298,9 +298,9 @@ public final class CheckpointCoordinator {
             return;
         }
         VirtualHost host = all.get(next);
-        home.send(host.home().loop, () -> {
+        home.send(host.home().loop(), () -> {
             List<ByteBuffer> chunks = CheckpointChunks.topology(host);
-            host.home().loop.send(home, () -> {
+            host.home().loop().send(home, () -> {
                 chunks.forEach(this::append);
                 collectHosts(all, next + 1);
             });
@@ -313,7 +313,7 @@ public final class CheckpointCoordinator {
             return;
         }
         LoopContext context = contexts[index];
-        home.send(context.loop, () -> new QueueCollector(context, index).run());
+        home.send(context.loop(), () -> new QueueCollector(context, index).run());
     }
 
     /** Snapshots one loop's queues over several iterations. Owned by that loop. */
@@ -328,13 +328,13 @@ public final class CheckpointCoordinator {
         QueueCollector(LoopContext context, int index) {
             this.context = context;
             this.index = index;
-            this.remaining = new ArrayDeque<>(context.queuesById.values());
+            this.remaining = new ArrayDeque<>(context.queuesById().values());
         }
 
         @Override
         public void run() {
             if (requireNonNull(current).pendingBytes() > MAX_PENDING_BYTES) {
-                context.loop.schedule(BACKOFF_NANOS, this);
+                context.loop().schedule(BACKOFF_NANOS, this);
                 return;
             }
             List<ByteBuffer> chunks = new ArrayList<>();
@@ -358,12 +358,12 @@ public final class CheckpointCoordinator {
                 chunks.add(chunk(buffer.remaining()).put(buffer).flip());
             }
             boolean done = snapshot == null && remaining.isEmpty();
-            context.loop.send(home, () -> {
+            context.loop().send(home, () -> {
                 chunks.forEach(CheckpointCoordinator.this::append);
                 if (done) {
                     collectQueues(index + 1);
                 } else {
-                    home.send(context.loop, () -> context.loop.execute(this));
+                    home.send(context.loop(), () -> context.loop().execute(this));
                 }
             });
         }

@@ -54,7 +54,7 @@ public final class CompactionHandler implements CompactionListener {
 
     public CompactionHandler(LoopContext[] contexts) {
         this.contexts = contexts;
-        this.home = contexts[0].loop;
+        this.home = contexts[0].loop();
     }
 
     @Override
@@ -112,10 +112,10 @@ public final class CompactionHandler implements CompactionListener {
             candidates.complete();
         };
         for (LoopContext context : contexts) {
-            home.send(context.loop, () -> {
+            home.send(context.loop(), () -> {
                 ArrayDeque<Consumer<Runnable>> searches = new ArrayDeque<>();
                 byQueue.forEach((id, positions) -> {
-                    Queue queue = context.queuesById.get(id);
+                    Queue queue = context.queuesById().get(id);
                     if (queue == null) {
                         return;
                     }
@@ -123,7 +123,7 @@ public final class CompactionHandler implements CompactionListener {
                     for (StoredIndex stored : queue.persistence().storedIndexes()) {
                         searches.add(next -> stored.findPositions(from, to, positions::contains, keep, succeeded -> {
                             if (!succeeded) {
-                                context.loop.send(home, () -> unmovable.add(id));
+                                context.loop().send(home, () -> unmovable.add(id));
                             }
                             // Entries may have been loaded before the search began.
                             queue.persistence().findPositions(from, to, positions::contains, keep);
@@ -131,7 +131,7 @@ public final class CompactionHandler implements CompactionListener {
                         }));
                     }
                 });
-                runInTurn(context.loop, searches, complete);
+                runInTurn(context.loop(), searches, complete);
             });
         }
     }
@@ -167,10 +167,10 @@ public final class CompactionHandler implements CompactionListener {
     private void afterBarrier(Runnable task) {
         pendingLoops = contexts.length * contexts.length;
         for (LoopContext from : contexts) {
-            home.send(from.loop, () -> from.afterSlicedTasks(() -> {
+            home.send(from.loop(), () -> from.afterSlicedTasks(() -> {
                 for (LoopContext to : contexts) {
-                    from.loop.send(to.loop,
-                            () -> to.afterSlicedTasks(() -> to.loop.send(home, () -> onLoopDone(task))));
+                    from.loop().send(to.loop(),
+                            () -> to.afterSlicedTasks(() -> to.loop().send(home, () -> onLoopDone(task))));
                 }
             }));
         }
@@ -195,16 +195,16 @@ public final class CompactionHandler implements CompactionListener {
         long from = lowest;
         long to = highest;
         for (LoopContext context : contexts) {
-            home.send(context.loop, () -> {
+            home.send(context.loop(), () -> {
                 ArrayDeque<Consumer<Runnable>> stored = new ArrayDeque<>();
                 for (Long id : ids) {
-                    Queue queue = context.queuesById.get(id);
+                    Queue queue = context.queuesById().get(id);
                     if (queue != null) {
                         queue.persistence().move(from, to, newPositions::get, context.journal()::moved);
                         queue.persistence().storedIndexes().forEach(each -> stored.add(each::completeMove));
                     }
                 }
-                runInTurn(context.loop, stored, moves::markApplied);
+                runInTurn(context.loop(), stored, moves::markApplied);
             });
         }
     }

@@ -137,9 +137,9 @@ public final class BrokerEngine implements BridgeBroker {
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
-        List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.time).toList();
+        List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.time()).toList();
         resources().register(Resource.EVENT_LOOP_TIME, () -> LoopTimeScheduler.usageOf(times));
-        this.diskShares = new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.disk).toList());
+        this.diskShares = new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.disk()).toList());
         memory.resources().register(Resource.DISK, diskShares::usage);
         memory.resources().register(Resource.JOURNAL_RESERVE, reserve::usage);
         queueIds.add(1 + store.recovery().highestQueueId());
@@ -163,14 +163,14 @@ public final class BrokerEngine implements BridgeBroker {
     private VirtualHost newHost(TopologyRecord.HostPlaced placed, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
         VirtualHost host = new VirtualHost(placed, home, contexts, credits, settings, queueIds, queuesByUser);
-        SessionRegistry registry = sessions[home.loop.index()];
+        SessionRegistry registry = sessions[home.loop().index()];
         host.clientSessions().publishWillsWith(
                 (user, clientId, will, done) -> new WillPublisher(registry, host, user, clientId, done).publish(will));
         return host;
     }
 
     private void register(VirtualHost host) {
-        contexts[0].duplicateIds.addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
+        contexts[0].duplicateIds().addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
                 host.share(Resource.DUPLICATE_IDS), host.share(Resource.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
@@ -188,8 +188,8 @@ public final class BrokerEngine implements BridgeBroker {
      */
     public CompletableFuture<?> serveOnly(Function<String, @Nullable String> refusal) {
         refusals.publish(refusal);
-        return CompletableFuture.allOf(Arrays.stream(contexts).map(context -> onLoop(context.loop, () -> {
-            for (ServerSession session : List.copyOf(sessions[context.loop.index()].all())) {
+        return CompletableFuture.allOf(Arrays.stream(contexts).map(context -> onLoop(context.loop(), () -> {
+            for (ServerSession session : List.copyOf(sessions[context.loop().index()].all())) {
                 if (refusal.apply(session.virtualHost()) instanceof String reason) {
                     session.requestClose(reason);
                 }
@@ -215,7 +215,7 @@ public final class BrokerEngine implements BridgeBroker {
                 VirtualHost host =
                         newHost(unplaced(name), config.withAddressSettings(settings).withVirtualHostLimits(limits));
                 for (LoopContext context : contexts) {
-                    context.loop.execute(host.queueHost(context.loop.index())::open);
+                    context.loop().execute(host.queueHost(context.loop().index())::open);
                 }
                 host.applyRoutingRules();
                 register(host);
@@ -240,7 +240,7 @@ public final class BrokerEngine implements BridgeBroker {
                 .thenCompose(_ -> removeDuplicateIds(name))
                 .thenCompose(_ -> host.placement().endDeletion())
                 .thenCompose(_ -> CompletableFuture.allOf(Arrays.stream(contexts)
-                        .map(context -> onLoop(context.loop, () -> context.metrics.removeVirtualHost(name)))
+                        .map(context -> onLoop(context.loop(), () -> context.metrics().removeVirtualHost(name)))
                         .toArray(CompletableFuture<?>[]::new)))
                 .thenCompose(_ -> onLoop(homeLoop(), () -> {
                     hosts.remove(name, host);
@@ -263,7 +263,7 @@ public final class BrokerEngine implements BridgeBroker {
         String name = placed.host();
         VirtualHost host = newHost(placed, settings());
         for (LoopContext context : contexts) {
-            context.loop.execute(host.queueHost(context.loop.index())::open);
+            context.loop().execute(host.queueHost(context.loop().index())::open);
         }
         List<QueueProxy> queues = host.persistence().restore(state.of(name), null);
         state.marks(name).forEach(host.streamMarks()::restore);
@@ -275,11 +275,11 @@ public final class BrokerEngine implements BridgeBroker {
             }
             register(host);
             applyQuotas(host);
-            duplicateIds.forEach(contexts[0].duplicateIds::restore);
+            duplicateIds.forEach(contexts[0].duplicateIds()::restore);
         }).thenCompose(_ -> host.placement().update(partial -> partial)).thenCompose(_ -> {
             host.start(queues);
             host.xa().restore(state, queues);
-            host.home().loop.execute(host.clientSessions()::start);
+            host.home().loop().execute(host.clientSessions()::start);
             return applyAddressSettings(host); // they may have changed before the host was registered
         }).thenApply(_ -> host);
     }
@@ -288,7 +288,7 @@ public final class BrokerEngine implements BridgeBroker {
     private CompletableFuture<Void> removeDuplicateIds(String virtualHost) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         homeLoop().execute(() -> {
-            if (contexts[0].duplicateIds.removeVirtualHost(virtualHost)) {
+            if (contexts[0].duplicateIds().removeVirtualHost(virtualHost)) {
                 contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
             } else {
@@ -303,7 +303,7 @@ public final class BrokerEngine implements BridgeBroker {
         VirtualHost host = hosts.get(virtualHost);
         return host == null
                 ? CompletableFuture.completedFuture(true)
-                : BatchedLoopQuery.query(host.home().loop, host::ensureAccount);
+                : BatchedLoopQuery.query(host.home().loop(), host::ensureAccount);
     }
 
     private static CompletableFuture<Void> onLoop(Loop loop, Runnable task) {
@@ -315,7 +315,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     private BrokerJournal attach(
             LoopContext context, RecoveredBrokerState store, Consumer<JournalState> stateListener) {
-        return new BrokerJournal(store.journal(), context.loop, new BrokerJournal.Listener() {
+        return new BrokerJournal(store.journal(), context.loop(), new BrokerJournal.Listener() {
             @Override
             public void onCapacity() {
                 context.onJournalCapacity();
@@ -326,14 +326,14 @@ public final class BrokerEngine implements BridgeBroker {
                 context.onJournalState(state);
                 if (context == contexts[0]) {
                     checkpoints.segmentEmptied(); // segments may have been emptied earlier
-                    context.reserve.update();
+                    context.reserve().update();
                     stateListener.accept(state);
                 }
             }
 
             @Override
             public void onSegmentEmptied() {
-                context.loop.send(contexts[0].loop, checkpoints::segmentEmptied);
+                context.loop().send(contexts[0].loop(), checkpoints::segmentEmptied);
             }
 
             @Override
@@ -341,7 +341,7 @@ public final class BrokerEngine implements BridgeBroker {
                 if (context != contexts[0]) {
                     return;
                 }
-                context.reserve.update();
+                context.reserve().update();
                 diskShares.onSpaceChanged();
                 if (journal.isShortOfSpace()) {
                     checkpoints.segmentEmptied();
@@ -362,15 +362,15 @@ public final class BrokerEngine implements BridgeBroker {
                 (name, host) -> queues.put(host, host.persistence().restore(store.recovery().of(name), accounts)));
         hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
         hosts.forEach((name, host) -> host.clientSessions().restore(store.recovery().sessions(name)));
-        store.recovery().duplicateIds().forEach(contexts[0].duplicateIds::restore);
-        contexts[0].bodies.trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
+        store.recovery().duplicateIds().forEach(contexts[0].duplicateIds()::restore);
+        contexts[0].bodies().trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
-        hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
-        contexts[0].loop.execute(checkpoints::start);
-        contexts[0].loop.execute(diskShares::start);
+        hosts.values().forEach(host -> host.home().loop().execute(host.clientSessions()::start));
+        contexts[0].loop().execute(checkpoints::start);
+        contexts[0].loop().execute(diskShares::start);
         store.recovery().clear();
     }
 
@@ -385,9 +385,9 @@ public final class BrokerEngine implements BridgeBroker {
      */
     public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        contexts[0].loop.execute(() -> afterWaitingWrites(0, () -> {
+        contexts[0].loop().execute(() -> afterWaitingWrites(0, () -> {
             var _ = CompletableFuture.allOf(hosts.values().stream().filter(host -> !host.placement().isFrozen())
-                    .map(host -> host.histories.stop()).toArray(CompletableFuture<?>[]::new))
+                    .map(host -> host.histories().stop()).toArray(CompletableFuture<?>[]::new))
                     .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
         }));
         return done;
@@ -395,7 +395,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public Loop homeLoop() {
-        return contexts[0].loop;
+        return contexts[0].loop();
     }
 
     @Override
@@ -417,12 +417,12 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
     public ResourceLedger topologyMemory() {
-        return contexts[0].memory.budget().of(Resource.TOPOLOGY_MEMORY);
+        return contexts[0].memory().budget().of(Resource.TOPOLOGY_MEMORY);
     }
 
     /** The resources that belong to this engine. */
     public ResourceRegistry resources() {
-        return contexts[0].memory.budget().resources();
+        return contexts[0].memory().budget().resources();
     }
 
     @Override
@@ -467,12 +467,12 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
     public ResourceLedger connectionMemory() {
-        return contexts[0].memory.budget().of(Resource.CONNECTION_MEMORY);
+        return contexts[0].memory().budget().of(Resource.CONNECTION_MEMORY);
     }
 
     /** The journal space of blocked publishes. */
     public ResourceLedger blockedPublishDisk() {
-        return contexts[0].memory.budget().of(Resource.BLOCKED_PUBLISH_DISK);
+        return contexts[0].memory().budget().of(Resource.BLOCKED_PUBLISH_DISK);
     }
 
     @Override
@@ -483,14 +483,14 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public BlockingEpisodeBuffer blockingEpisodes(Loop loop) {
-        return contexts[loop.index()].metrics.episodes;
+        return contexts[loop.index()].metrics().episodes();
     }
 
     /** Starts to sample message rates and queue depths, which keeps a timer on each loop. Call once. */
     public void startTrafficHistory() {
         long now = homeLoop().nanoTime();
         for (LoopContext context : contexts) {
-            context.loop.execute(() -> context.metrics.history.start(now));
+            context.loop().execute(() -> context.metrics().history().start(now));
         }
     }
 
@@ -498,16 +498,16 @@ public final class BrokerEngine implements BridgeBroker {
     public void startServices(MessageEncoder encoder, ManagementService management) {
         EventPublisher publisher = new EventPublisher(hosts, contexts, sessions, encoder);
         for (LoopContext context : contexts) {
-            context.loop.execute(() -> {
-                context.metrics.events.setSubscribers(publisher);
-                sessions[context.loop.index()].serve(management, encoder);
+            context.loop().execute(() -> {
+                context.metrics().events().setSubscribers(publisher);
+                sessions[context.loop().index()].serve(management, encoder);
             });
         }
     }
 
     @Override
     public void onLoginFailed(Loop loop, String connection) {
-        contexts[loop.index()].metrics.events.emit(
+        contexts[loop.index()].metrics().events().emit(
                 BrokerEvent.Kind.LOGIN_FAILED, "", connection, "", Map.of(BrokerEvent.Field.CONNECTION, connection));
     }
 
@@ -528,7 +528,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
     public CompletableFuture<BrokerCounters> counters() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.snapshot())
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().snapshot())
                 .thenApply(all -> all.stream().reduce(BrokerCounters.ZERO, BrokerCounters::plus));
     }
 
@@ -543,7 +543,7 @@ public final class BrokerEngine implements BridgeBroker {
     private CompletableFuture<Void> applyAddressSettings(VirtualHost host) {
         List<CompletableFuture<Void>> applied =
                 Arrays.stream(contexts).map(_ -> new CompletableFuture<Void>()).toList();
-        host.home().loop.execute(() -> host.addressSettings(settings().addressSettings(), applied));
+        host.home().loop().execute(() -> host.addressSettings(settings().addressSettings(), applied));
         return CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new));
     }
 
@@ -558,7 +558,7 @@ public final class BrokerEngine implements BridgeBroker {
         hosts.forEach((name, host) -> {
             if (host.account() != null) {
                 AddressLimits next = limits.getOrDefault(name, AddressLimits.UNLIMITED);
-                host.home().loop.execute(() -> host.sizeLimits(next));
+                host.home().loop().execute(() -> host.sizeLimits(next));
             } else if (limits.containsKey(name)) {
                 needRestart.add(name);
             }
@@ -603,9 +603,9 @@ public final class BrokerEngine implements BridgeBroker {
             return;
         }
         LoopContext context = contexts[next];
-        Loop home = contexts[0].loop;
-        home.send(context.loop, () -> context.journalBackpressure.afterWaitingWrites(
-                () -> context.loop.send(home, () -> afterWaitingWrites(next + 1, task))));
+        Loop home = contexts[0].loop();
+        home.send(context.loop(), () -> context.journalBackpressure().afterWaitingWrites(
+                () -> context.loop().send(home, () -> afterWaitingWrites(next + 1, task))));
     }
 
     LoopContext context(int index) {

@@ -35,7 +35,7 @@ record EnginePartitionStore(
 
     @Override
     public CompletableFuture<?> configure(String virtualHost, State state) {
-        return with(virtualHost, host -> BatchedLoopQuery.query(host.home().loop, () -> {
+        return with(virtualHost, host -> BatchedLoopQuery.query(host.home().loop(), () -> {
             boolean changed =
                     !host.partition().isPartitioned() || host.partition().state().draining() != state.draining();
             host.partition().configure(state);
@@ -93,7 +93,7 @@ record EnginePartitionStore(
             if (host.partition().isPartitioned()) {
                 CompletableFuture<Void> done = new CompletableFuture<>();
                 all.add(done);
-                host.home().loop.execute(() -> queues.partitions().pauseTransfers(paused, () -> done.complete(null)));
+                host.home().loop().execute(() -> queues.partitions().pauseTransfers(paused, () -> done.complete(null)));
             }
         });
         return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
@@ -108,7 +108,7 @@ record EnginePartitionStore(
 
     private CompletableFuture<List<String>> describeSessions(VirtualHost host) {
         return BatchedLoopQuery.concat(contexts(), context -> BatchedLoopQuery.queryAll(
-                context.loop, engine.sessions(context.loop.index())::all, BatchedLoopQuery.CONNECTIONS,
+                context.loop(), engine.sessions(context.loop().index())::all, BatchedLoopQuery.CONNECTIONS,
                 session -> session.host() != host || session.isShard()
                         ? null
                         : "connection " + session
@@ -132,7 +132,7 @@ record EnginePartitionStore(
 
     private CompletableFuture<List<String>> onQueues(VirtualHost host, Function<Queue, @Nullable String> query) {
         List<QueueProxy> queues = host.table().queues();
-        return BatchedLoopQuery.concat(contexts(), context -> BatchedLoopQuery.query(context.loop, queues,
+        return BatchedLoopQuery.concat(contexts(), context -> BatchedLoopQuery.query(context.loop(), queues,
                 BatchedLoopQuery.CONSUMERS, proxy -> proxy.home() == context ? query.apply(proxy.queue()) : null));
     }
 

@@ -54,7 +54,7 @@ public final class BatchedLoopQuery {
 
     /** Queries each loop once, and returns the results in the order of the loops. */
     public static <T> CompletableFuture<List<T>> onLoops(LoopContext[] contexts, Function<LoopContext, T> query) {
-        return concat(contexts, context -> query(context.loop, () -> List.of(query.apply(context))));
+        return concat(contexts, context -> query(context.loop(), () -> List.of(query.apply(context))));
     }
 
     /** Starts one query for each loop, and joins their results. */

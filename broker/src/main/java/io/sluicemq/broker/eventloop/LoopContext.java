@@ -31,33 +31,33 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class LoopContext {
 
-    public final Loop loop;
-    public final LoopCounters counters = new LoopCounters();
-    public final LoopMetrics metrics;
-    public final ResourceAlarmMonitor alarms;
-    public final LoopMemoryTracker memory;
-    public final LoopDiskTracker disk;
-    public final LoopBodyStore bodies;
-    public final JournalBackpressure journalBackpressure;
-    public final CrossLoopBackpressure crossLoop;
-    public final PeriodicTaskScheduler periodicTasks;
-    public final WorkScheduler matching;
-    public final LoopTimeScheduler time;
-    public final BlockedProducerGate.Listener gateListener;
+    private final Loop loop;
+    private final LoopCounters counters = new LoopCounters();
+    private final LoopMetrics metrics;
+    private final ResourceAlarmMonitor alarms;
+    private final LoopMemoryTracker memory;
+    private final LoopDiskTracker disk;
+    private final LoopBodyStore bodies;
+    private final JournalBackpressure journalBackpressure;
+    private final CrossLoopBackpressure crossLoop;
+    private final PeriodicTaskScheduler periodicTasks;
+    private final WorkScheduler matching;
+    private final LoopTimeScheduler time;
+    private final BlockedProducerGate.Listener gateListener;
     /** Shared by all loops. */
-    public final DuplicateIdStore duplicateIds;
-    public final JournalReserve reserve;
+    private final DuplicateIdStore duplicateIds;
+    private final JournalReserve reserve;
 
     /** This loop's queues of all virtual hosts, oldest first. */
-    public final Set<Queue> queues = new LinkedHashSet<>();
+    private final Set<Queue> queues = new LinkedHashSet<>();
 
     /** The same queues by id. */
-    public final Map<Long, Queue> queuesById = new HashMap<>();
+    private final Map<Long, Queue> queuesById = new HashMap<>();
 
-    public final List<? extends Loop> loops;
+    private final List<? extends Loop> loops;
 
     /** The tasks that have yielded. */
-    final Set<SlicedTask> slicedTasks = new LinkedHashSet<>();
+    private final Set<SlicedTask> slicedTasks = new LinkedHashSet<>();
 
     private final BrokerJournal journal;
 
@@ -71,7 +71,7 @@ public final class LoopContext {
         this.loop = loop;
         this.loops = loops;
         this.metrics = new LoopMetrics(loop, loops.size(), counters);
-        this.alarms = new ResourceAlarmMonitor(loop, metrics.events, alarmObserver);
+        this.alarms = new ResourceAlarmMonitor(loop, metrics.events(), alarmObserver);
         this.memory = budget.addLoop(loop, queues, counters, alarms);
         this.journal = journals.apply(this);
         this.disk = new LoopDiskTracker(loop, queues, journal, this::onDiskSharesChanged);
@@ -82,6 +82,82 @@ public final class LoopContext {
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
         this.time = loop.timeScheduler();
+    }
+
+    public Loop loop() {
+        return loop;
+    }
+
+    public LoopCounters counters() {
+        return counters;
+    }
+
+    public LoopMetrics metrics() {
+        return metrics;
+    }
+
+    public ResourceAlarmMonitor alarms() {
+        return alarms;
+    }
+
+    public LoopMemoryTracker memory() {
+        return memory;
+    }
+
+    public LoopDiskTracker disk() {
+        return disk;
+    }
+
+    public LoopBodyStore bodies() {
+        return bodies;
+    }
+
+    public JournalBackpressure journalBackpressure() {
+        return journalBackpressure;
+    }
+
+    public CrossLoopBackpressure crossLoop() {
+        return crossLoop;
+    }
+
+    public PeriodicTaskScheduler periodicTasks() {
+        return periodicTasks;
+    }
+
+    public WorkScheduler matching() {
+        return matching;
+    }
+
+    public LoopTimeScheduler time() {
+        return time;
+    }
+
+    public BlockedProducerGate.Listener gateListener() {
+        return gateListener;
+    }
+
+    public DuplicateIdStore duplicateIds() {
+        return duplicateIds;
+    }
+
+    public JournalReserve reserve() {
+        return reserve;
+    }
+
+    public Set<Queue> queues() {
+        return queues;
+    }
+
+    public Map<Long, Queue> queuesById() {
+        return queuesById;
+    }
+
+    public List<? extends Loop> loops() {
+        return loops;
+    }
+
+    Set<SlicedTask> slicedTasks() {
+        return slicedTasks;
     }
 
     public BrokerJournal journal() {

@@ -74,9 +74,9 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         if (here == home) {
             enqueueLocally(message, position, share, reserved, completion, producer);
         } else {
-            here.crossLoop.onSent(home.loop, message.memoryBytes());
-            here.loop.send(
-                    home.loop, new EnqueueTask(this, here, message, position, share, reserved, completion, producer));
+            here.crossLoop().onSent(home.loop(), message.memoryBytes());
+            here.loop().send(
+                    home.loop(), new EnqueueTask(this, here, message, position, share, reserved, completion, producer));
         }
     }
 
@@ -102,9 +102,9 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         } else {
             error = queue.enqueue(message, own, share, reserved, producer);
         }
-        home.memory.holders().onEnqueued(queue);
+        home.memory().holders().onEnqueued(queue);
         if (completion != null) {
-            completion.finish(home.loop, error);
+            completion.finish(home.loop(), error);
         }
     }
 
@@ -120,18 +120,18 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             if (!queue.isRemoved() && queue.promise(List.of(new PromisedMessage(message))) != null) {
                 // The same limit rejects the enqueue, which dead-letters the message and releases its capacity.
                 error = queue.enqueue(message, BrokerJournal.NONE, 0, reserved, null);
-                home.loop.send(answer.loop(), onRefused);
+                home.loop().send(answer.loop(), onRefused);
             }
-            answer.finish(home.loop, error);
+            answer.finish(home.loop(), error);
         });
     }
 
     /** Like {@link #enqueue}, for a message for which the queue has {@linkplain Queue#promise promised} capacity. */
     public void enqueuePromised(LoopContext here, Message message, long position, int share, boolean reserved) {
         long own = positionOf(message, position);
-        run(here.loop, () -> {
+        run(here.loop(), () -> {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
-            home.memory.holders().onEnqueued(queue);
+            home.memory().holders().onEnqueued(queue);
         });
     }
 
@@ -139,7 +139,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     public static SlicedTask.Step resolvePrepared(LoopContext home, Queue queue, long branch, boolean commit) {
         return max -> {
             int count = queue.prepared().resolve(branch, commit, max, queue::enqueuePromised);
-            home.memory.holders().onEnqueued(queue);
+            home.memory().holders().onEnqueued(queue);
             return count;
         };
     }
@@ -156,7 +156,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             ConnectionIdentity client) {
         QueueConsumer consumer = new QueueConsumer(spec, target, clientLoop, client);
         if (queue.journal().isReplicated()) {
-            consumer.holdDeliveries(home.loop, home::whenDurable);
+            consumer.holdDeliveries(home.loop(), home::whenDurable);
         }
         return consumer;
     }
@@ -174,15 +174,15 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     private void register() {
-        home.queues.add(queue);
-        home.disk.add(queue);
-        home.queuesById.put(queue.id(), queue);
+        home.queues().add(queue);
+        home.disk().add(queue);
+        home.queuesById().put(queue.id(), queue);
     }
 
     /** Durably pauses or resumes deliveries on an operator's request. Call on the queue's loop. */
     public void pause(boolean paused, CrossLoopCallback<@Nullable Void> response) {
         if (queue.isRemoved()) {
-            response.failed(home.loop,
+            response.failed(home.loop(),
                     new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost()));
             return;
         }
@@ -190,7 +190,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             home.journal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
         }
         queue.consumers().pauseDeliveries(paused);
-        whenDurable(() -> response.done(home.loop, null));
+        whenDurable(() -> response.done(home.loop(), null));
     }
 
     /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
@@ -209,7 +209,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** Runs {@code task} on the queue's loop. */
     public void run(Loop here, Runnable task) {
-        here.send(home.loop, task);
+        here.send(home.loop(), task);
     }
 
     // Compare by identity: a queue redeclared under the same name is a different queue.
@@ -231,7 +231,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
         @Override
         public void run() {
-            target.home.crossLoop.onReceived(source.crossLoop, message.memoryBytes());
+            target.home.crossLoop().onReceived(source.crossLoop(), message.memoryBytes());
             target.enqueueLocally(message, position, share, reserved, completion, producer);
         }
     }

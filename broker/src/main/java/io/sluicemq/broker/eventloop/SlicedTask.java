@@ -112,10 +112,10 @@ public final class SlicedTask {
         } finally {
             running = !steps.isEmpty();
             if (running) {
-                here.slicedTasks.add(this);
-                here.afterAllLoops(() -> here.loop.execute(this::runSlice));
+                here.slicedTasks().add(this);
+                here.afterAllLoops(() -> here.loop().execute(this::runSlice));
             } else {
-                here.slicedTasks.remove(this);
+                here.slicedTasks().remove(this);
             }
         }
     }

@@ -42,9 +42,9 @@ public final class AdmissionController {
     private static final int MAX_FAN_OUT = 2048;
 
     private final RoutingView host;
-    final Loop loop;
-    final LoopCounters counters;
-    final LoopMemoryTracker memory;
+    private final Loop loop;
+    private final LoopCounters counters;
+    private final LoopMemoryTracker memory;
     private final Histogram blockedNanos;
     private final ConnectionIdentity client;
     /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
@@ -55,15 +55,14 @@ public final class AdmissionController {
     private long blockedBytes;
 
     /** The requests without a predecessor that a resource alarm or a rate limit blocks. */
-    final Set<BlockedRequest> awaitingAlarm = new LinkedHashSet<>(0);
+    private final Set<BlockedRequest> awaitingAlarm = new LinkedHashSet<>(0);
 
     private boolean alarmRetryScheduled;
     /** Null if no rate limit can apply. */
     private @Nullable SessionRateLimits rates;
 
     /** Null unless the session defers blocked publishes. */
-    @Nullable
-    PublishDeferrer deferrer;
+    private @Nullable PublishDeferrer deferrer;
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
@@ -76,6 +75,27 @@ public final class AdmissionController {
         this.blockedNanos = blockedNanos;
         this.client = client;
         this.internal = internal;
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    LoopCounters counters() {
+        return counters;
+    }
+
+    LoopMemoryTracker memory() {
+        return memory;
+    }
+
+    Set<BlockedRequest> awaitingAlarm() {
+        return awaitingAlarm;
+    }
+
+    @Nullable
+    PublishDeferrer deferrer() {
+        return deferrer;
     }
 
     ConnectionIdentity client() {
@@ -107,11 +127,11 @@ public final class AdmissionController {
 
     /** Returns a rate limit for which a request or a producer's credit waits, or null. */
     public @Nullable BlockedReason blockingRateLimit() {
-        return rates == null || rates.waiting.isEmpty() ? null : rates.waiting.iterator().next().reason();
+        return rates == null || rates.waiting().isEmpty() ? null : rates.waiting().iterator().next().reason();
     }
 
     boolean requestsTimeOut() {
-        return rates != null && rates.listener.requestsTimeOut();
+        return rates != null && rates.listener().requestsTimeOut();
     }
 
     /** Returns the memory that blocked requests use. */
@@ -188,14 +208,14 @@ public final class AdmissionController {
             request.cancelRateWait();
             return alarm;
         }
-        if (request.permit == null && newPermit() instanceof RatePermit permit) {
-            request.permit = permit;
+        if (request.permit() == null && newPermit() instanceof RatePermit permit) {
+            request.setPermit(permit);
             request.addMessagesTo(permit);
             if (deferred) {
                 permit.overdraw();
             }
         }
-        return request.permit == null ? null : request.permit.advance(request.overdraft());
+        return request.permit() == null ? null : request.permit().advance(request.overdraft());
     }
 
     /** Retries the requests that wait for an alarm, in a later task, because the caller may be admitting a request. */
@@ -262,7 +282,7 @@ public final class AdmissionController {
     private void unblock(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
         ProducerWaitQueue waitQueue = blocked.waitQueue();
         if (waitQueue.requests().contains(blocked)) { // false if the session closed during admission
-            waitQueue.dequeue(blocked, blocked.orderKeys, ready);
+            waitQueue.dequeue(blocked, blocked.orderKeys(), ready);
             waitQueue.remove(blocked);
             if (waitQueue.isEmpty()) {
                 waitQueues.remove(blocked.key());
@@ -283,8 +303,8 @@ public final class AdmissionController {
     private static void dequeueDropped(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
         List<QueueProxy> targets = List.of(blocked.request().targets());
         Predicate<Object> dropped = key -> key instanceof QueueProxy queue && !targets.contains(queue);
-        blocked.waitQueue().dequeue(blocked, Arrays.stream(blocked.orderKeys).filter(dropped).toArray(), ready);
-        blocked.orderKeys = Arrays.stream(blocked.orderKeys).filter(dropped.negate()).toArray();
+        blocked.waitQueue().dequeue(blocked, Arrays.stream(blocked.orderKeys()).filter(dropped).toArray(), ready);
+        blocked.setOrderKeys(Arrays.stream(blocked.orderKeys()).filter(dropped.negate()).toArray());
     }
 
     void onBlockTimeout(BlockedRequest expired) {

@@ -28,13 +28,12 @@ public abstract class AdmissionRequest {
 
     private QueueProxy[] targets;
     /** Exchange accounts, which are charged once per message in addition to the queues. */
-    final CapacityAccount[] exchanges;
-    boolean[] reserved = {};
+    private final CapacityAccount[] exchanges;
+    private boolean[] reserved = {};
     /** Gates that already served this request. Without this it could move between several gates forever. */
-    Set<CapacityAccount> servedGates = Set.of();
+    private Set<CapacityAccount> servedGates = Set.of();
     /** Null until the request has no predecessor and a rate limit may apply. */
-    @Nullable
-    RatePermit permit;
+    private @Nullable RatePermit permit;
 
     private long seq;
     private long sinceNanos;
@@ -42,6 +41,30 @@ public abstract class AdmissionRequest {
     protected AdmissionRequest(QueueProxy[] targets, CapacityAccount... exchanges) {
         this.targets = targets;
         this.exchanges = exchanges;
+    }
+
+    final CapacityAccount[] exchanges() {
+        return exchanges;
+    }
+
+    final boolean[] reserved() {
+        return reserved;
+    }
+
+    final void setReserved(boolean[] reserved) {
+        this.reserved = reserved;
+    }
+
+    final Set<CapacityAccount> servedGates() {
+        return servedGates;
+    }
+
+    final @Nullable RatePermit permit() {
+        return permit;
+    }
+
+    final void setPermit(@Nullable RatePermit permit) {
+        this.permit = permit;
     }
 
     public final QueueProxy[] targets() {

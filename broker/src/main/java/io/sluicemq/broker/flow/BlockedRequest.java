@@ -40,7 +40,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     private final Object key;
     private final AdmissionRequest request;
     /** The {@link AdmissionRequest#orderKeys} under which it is in line. */
-    Object[] orderKeys;
+    private Object[] orderKeys;
     private int predecessors;
     private @Nullable CapacityRequest ticket;
     /** The account that last blocked this request or, initially, its predecessor. */
@@ -55,11 +55,19 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     BlockedRequest(AdmissionController admission, ProducerWaitQueue waitQueue, Object key, AdmissionRequest request) {
         this.admission = admission;
-        this.loop = admission.loop;
+        this.loop = admission.loop();
         this.waitQueue = waitQueue;
         this.key = key;
         this.request = request;
         this.orderKeys = request.orderKeys();
+    }
+
+    Object[] orderKeys() {
+        return orderKeys;
+    }
+
+    void setOrderKeys(Object[] orderKeys) {
+        this.orderKeys = orderKeys;
     }
 
     public AdmissionRequest request() {
@@ -129,10 +137,10 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         alarm = blockingAlarm;
         BlockedReason reason = blockingAlarm == null ? account().blockedReason() : blockingAlarm;
         long bytes = request.memoryBytes();
-        admission.memory.charge(bytes);
+        admission.memory().charge(bytes);
         admission.addBlockedBytes(bytes);
-        admission.counters.add(Counter.PARKED_MESSAGES, request.publishes());
-        admission.counters.add(Counter.PARKED_BYTES, request.sizeBytes());
+        admission.counters().add(Counter.PARKED_MESSAGES, request.publishes());
+        admission.counters().add(Counter.PARKED_BYTES, request.sizeBytes());
         request.onBlocked(full);
         request.onBlockedReasonChanged(reason);
         if (request.producer() != null) {
@@ -152,12 +160,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         request.cancelRateWait();
         stopTimers();
         leaveGate();
-        admission.awaitingAlarm.remove(this);
+        admission.awaitingAlarm().remove(this);
         long bytes = request.memoryBytes();
-        admission.memory.release(bytes);
+        admission.memory().release(bytes);
         admission.addBlockedBytes(-bytes);
-        admission.counters.add(Counter.PARKED_MESSAGES, -request.publishes());
-        admission.counters.add(Counter.PARKED_BYTES, -request.sizeBytes());
+        admission.counters().add(Counter.PARKED_MESSAGES, -request.publishes());
+        admission.counters().add(Counter.PARKED_BYTES, -request.sizeBytes());
         if (request.producer() != null) {
             request.producer().onUnparked(Math.toIntExact(request.sizeBytes()));
         }
@@ -179,11 +187,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         account = null;
         alarm = reason;
         stopTimers();
-        admission.awaitingAlarm.add(this);
-        if (request.permit instanceof RatePermit permit && permit.reason() != null) {
+        admission.awaitingAlarm().add(this);
+        if (request.permit() instanceof RatePermit permit && permit.reason() != null) {
             awaitRateLimit(permit);
-        } else if (!reason.isAlarm() && admission.deferrer instanceof PublishDeferrer deferrer) {
-            timeoutTimer = loop.schedule(Math.max(0, request.sinceNanos() + deferrer.delayNanos - loop.nanoTime()),
+        } else if (!reason.isAlarm() && admission.deferrer() instanceof PublishDeferrer deferrer) {
+            timeoutTimer = loop.schedule(Math.max(0, request.sinceNanos() + deferrer.delayNanos() - loop.nanoTime()),
                     () -> deferrer.defer(this, messages()));
         }
         request.onBlockedReasonChanged(reason);
@@ -192,8 +200,8 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     /** A call that would time out in the client passes early. Its producer then waits for credit instead. */
     private void awaitRateLimit(RatePermit permit) {
         permit.await(this::retryRateLimit);
-        if (admission.deferrer instanceof PublishDeferrer deferrer && admission.requestsTimeOut()) {
-            timeoutTimer = loop.schedule(request.sinceNanos() + deferrer.delayNanos - loop.nanoTime(), () -> {
+        if (admission.deferrer() instanceof PublishDeferrer deferrer && admission.requestsTimeOut()) {
+            timeoutTimer = loop.schedule(request.sinceNanos() + deferrer.delayNanos() - loop.nanoTime(), () -> {
                 if (isAwaited()) {
                     permit.overdraw();
                     retryRateLimit();
@@ -203,7 +211,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     }
 
     private void retryRateLimit() {
-        admission.awaitingAlarm.remove(this);
+        admission.awaitingAlarm().remove(this);
         admission.retry(this, null);
     }
 
@@ -291,7 +299,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     void onDeferrerChanged() {
         if (ticket != null) {
             scheduleTimeout();
-        } else if (alarm != null && !alarm.isAlarm() && admission.awaitingAlarm.contains(this)) {
+        } else if (alarm != null && !alarm.isAlarm() && admission.awaitingAlarm().contains(this)) {
             awaitAlarm(alarm);
         }
     }
@@ -305,12 +313,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
             long waited = loop.nanoTime() - request.sinceNanos();
             timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
-        } else if (admission.deferrer != null && request instanceof PublishDeferrer.Deferrable) {
-            PublishDeferrer deferrer = admission.deferrer;
+        } else if (admission.deferrer() != null && request instanceof PublishDeferrer.Deferrable) {
+            PublishDeferrer deferrer = admission.deferrer();
             long waited = loop.nanoTime() - request.sinceNanos();
             timeoutTimer = account().queueKind() == QueueKind.DEFERRAL
-                    ? loop.schedule(Math.max(0, deferrer.delayNanos / 4 - waited), this::overdraw)
-                    : loop.schedule(Math.max(0, deferrer.delayNanos - waited), () -> deferrer.onBlockedTooLong(this));
+                    ? loop.schedule(Math.max(0, deferrer.delayNanos() / 4 - waited), this::overdraw)
+                    : loop.schedule(Math.max(0, deferrer.delayNanos() - waited), () -> deferrer.onBlockedTooLong(this));
         }
     }
 

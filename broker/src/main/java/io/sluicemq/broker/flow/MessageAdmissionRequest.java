@@ -21,7 +21,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     private final LoopCounters counters;
     private final Message message;
-    protected final @Nullable MulticastAccounts exchange;
+    private final @Nullable MulticastAccounts exchange;
 
     private QueueProxy[] routed;
 
@@ -33,6 +33,10 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
         this.message = message;
         this.routed = targets;
         this.exchange = exchange;
+    }
+
+    protected final @Nullable MulticastAccounts exchange() {
+        return exchange;
     }
 
     public final Message message() {

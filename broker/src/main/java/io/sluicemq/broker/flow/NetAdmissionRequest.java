@@ -75,7 +75,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
             Change change = each.getValue();
             if (change.bytes > 0 || change.messages > 0) {
                 // Blocked producers may be waiting for this consumer, so it must not wait behind them.
-                Set<CapacityAccount> bypassed = change.removes ? Set.of(account) : servedGates;
+                Set<CapacityAccount> bypassed = change.removes ? Set.of(account) : servedGates();
                 change.taken = account.take(here, change.neededBytes(), change.neededMessages(), pool, bypassed);
                 if (!change.taken) {
                     release(here, pool);
@@ -91,16 +91,16 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         changes.clear();
         transferredEntries.clear();
         transferredCharges.clear();
-        for (CapacityAccount exchange : exchanges) {
+        for (CapacityAccount exchange : exchanges()) {
             if (isChargedTo(exchange)) {
                 add(exchange, exchangeBytes(exchange), exchangeMessages(exchange));
             }
         }
-        reserved = new boolean[targets().length];
-        for (int i = 0; i < reserved.length; i++) {
+        setReserved(new boolean[targets().length]);
+        for (int i = 0; i < reserved().length; i++) {
             CapacityAccount account = targets()[i].queue().account();
-            reserved[i] = account.isLimited();
-            if (reserved[i]) {
+            reserved()[i] = account.isLimited();
+            if (reserved()[i]) {
                 add(account, bytes(i), messages(i));
             }
         }

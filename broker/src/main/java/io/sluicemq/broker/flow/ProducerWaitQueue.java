@@ -58,7 +58,7 @@ public final class ProducerWaitQueue {
 
     void add(BlockedRequest blocked) {
         requests.add(blocked);
-        for (Object key : blocked.orderKeys) {
+        for (Object key : blocked.orderKeys()) {
             ArrayDeque<BlockedRequest> fifo = byKey.computeIfAbsent(key, queue -> new ArrayDeque<>(2));
             if (!fifo.isEmpty()) {
                 blocked.addPredecessor();
@@ -103,7 +103,7 @@ public final class ProducerWaitQueue {
         }
         for (QueueProxy target : first.request().targets()) {
             if (target.queue().account() == account) {
-                Object line = byKey.containsKey(target) ? target : first.orderKeys[first.orderKeys.length - 1];
+                Object line = byKey.containsKey(target) ? target : first.orderKeys()[first.orderKeys().length - 1];
                 int count = 0;
                 for (BlockedRequest each : requireNonNull(byKey.get(line))) {
                     if (count++ == MAX_BATCH) {
@@ -124,7 +124,7 @@ public final class ProducerWaitQueue {
         BlockedRequest first = blocked;
         while (first.hasPredecessor()) {
             BlockedRequest behind = first;
-            for (Object key : behind.orderKeys) {
+            for (Object key : behind.orderKeys()) {
                 BlockedRequest head = requireNonNull(byKey.get(key)).peekFirst();
                 if (head != behind) {
                     first = head;

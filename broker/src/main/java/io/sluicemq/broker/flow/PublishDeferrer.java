@@ -35,7 +35,7 @@ public final class PublishDeferrer {
         void resubmit();
     }
 
-    final long delayNanos;
+    private final long delayNanos;
 
     private final AdmissionController admission;
     private final Function<String, @Nullable QueueProxy> queues;
@@ -54,6 +54,10 @@ public final class PublishDeferrer {
         this.delayNanos = delayNanos;
         this.queues = queues;
         this.declare = declare;
+    }
+
+    long delayNanos() {
+        return delayNanos;
     }
 
     /** Returns the route that replaces a message's route, or null. */
@@ -89,7 +93,7 @@ public final class PublishDeferrer {
 
     void defer(BlockedRequest blocked, List<Message> messages) {
         Set<String> names = messages.stream().map(DeferralQueue::nameFor).collect(Collectors.toSet());
-        Completion ready = new Completion(admission.loop) {
+        Completion ready = new Completion(admission.loop()) {
             @Override
             protected void complete(@Nullable BrokerError error) {
                 resubmit(blocked, names);
@@ -97,7 +101,7 @@ public final class PublishDeferrer {
         };
         for (String name : names) {
             ready.addPending();
-            declare.accept(DeferralQueue.spec(name), () -> admission.loop.execute(ready));
+            declare.accept(DeferralQueue.spec(name), () -> admission.loop().execute(ready));
         }
         ready.seal();
     }

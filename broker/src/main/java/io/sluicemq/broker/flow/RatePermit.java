@@ -56,8 +56,8 @@ public final class RatePermit {
     void add(Message address, QueueProxy[] targets, long messages, long bytes) {
         if (targets.length > 0) {
             session.ofAddresses(address, targets).forEach(limit -> chargeLast(limit, messages, bytes));
-            chargeLast(session.ofUser, messages, bytes);
-            chargeLast(session.ofHost, messages, bytes);
+            chargeLast(session.ofUser(), messages, bytes);
+            chargeLast(session.ofHost(), messages, bytes);
         }
         for (QueueProxy target : targets) {
             if (target.queue().account().limits().uncooperativeProducers() == UncooperativeProducerAction.PAUSE) {
@@ -89,7 +89,7 @@ public final class RatePermit {
 
     /** Returns whether one of its limits would make it wait for longer than this. */
     public boolean hasBacklogAbove(long nanos) {
-        long now = session.loop.nanoTime();
+        long now = session.loop().nanoTime();
         return charges.keySet().stream().anyMatch(limit -> limit.limiter().backlogNanos(now) > nanos);
     }
 
@@ -106,11 +106,11 @@ public final class RatePermit {
                 turn.stopWaiting();
             }
             if (turn == null || turn.isObsolete()) {
-                turn = next.limit.limiter().reserve(session.loop, next.messages, next.bytes);
+                turn = next.limit.limiter().reserve(session.loop(), next.messages, next.bytes);
             }
-            boolean ofAddress = !next.limit.equals(session.ofUser) && !next.limit.equals(session.ofHost);
+            boolean ofAddress = !next.limit.equals(session.ofUser()) && !next.limit.equals(session.ofHost());
             if (!turn.isDue() && !overdraws && !(ofAddress && overdraft != null && overdraft.tryExceed(next.limit))) {
-                setReason(new BlockedReason("", session.host.name(), next.limit.describe(), action));
+                setReason(new BlockedReason("", session.host().name(), next.limit.describe(), action));
                 return reason;
             }
             turn = null;
@@ -122,12 +122,12 @@ public final class RatePermit {
 
     private void setReason(@Nullable BlockedReason next) {
         if (reason == null && next != null) {
-            session.waiting.add(this);
-            session.counters.increment(Counter.RATE_LIMIT_WAITS);
-            session.counters.increment(Counter.RATE_LIMITED_PRODUCERS);
+            session.waiting().add(this);
+            session.counters().increment(Counter.RATE_LIMIT_WAITS);
+            session.counters().increment(Counter.RATE_LIMITED_PRODUCERS);
         } else if (reason != null && next == null) {
-            session.waiting.remove(this);
-            session.counters.decrement(Counter.RATE_LIMITED_PRODUCERS);
+            session.waiting().remove(this);
+            session.counters().decrement(Counter.RATE_LIMITED_PRODUCERS);
         }
         reason = next;
     }

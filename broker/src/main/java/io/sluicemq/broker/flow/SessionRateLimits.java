@@ -20,26 +20,54 @@ import org.jspecify.annotations.Nullable;
 /** Finds the rate limits that apply to a session's messages: those of their addresses, its user and its virtual host. */
 @LoopOwned
 public final class SessionRateLimits {
-    final Loop loop;
-    final LoopCounters counters;
-    final RoutingView host;
-    final PublishRateLimit ofUser;
-    final PublishRateLimit ofHost;
-    final SessionListener listener;
-    final Set<RatePermit> waiting = new LinkedHashSet<>(0);
+    private final Loop loop;
+    private final LoopCounters counters;
+    private final RoutingView host;
+    private final PublishRateLimit ofUser;
+    private final PublishRateLimit ofHost;
+    private final SessionListener listener;
+    private final Set<RatePermit> waiting = new LinkedHashSet<>(0);
 
     private final AddressRateLimits addresses;
 
     public SessionRateLimits(
             LoopContext context, RoutingView host, AddressRateLimits addresses, PublishRateLimit ofHost,
             SessionSpec spec) {
-        this.loop = context.loop;
-        this.counters = context.counters;
+        this.loop = context.loop();
+        this.counters = context.counters();
         this.host = host;
         this.addresses = addresses;
         this.ofHost = ofHost;
         this.ofUser = new PublishRateLimit("user '" + spec.user().name() + "'", spec.user().usage().publishRate());
         this.listener = spec.listener();
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    LoopCounters counters() {
+        return counters;
+    }
+
+    RoutingView host() {
+        return host;
+    }
+
+    PublishRateLimit ofUser() {
+        return ofUser;
+    }
+
+    PublishRateLimit ofHost() {
+        return ofHost;
+    }
+
+    SessionListener listener() {
+        return listener;
+    }
+
+    Set<RatePermit> waiting() {
+        return waiting;
     }
 
     boolean isAnySet() {

@@ -73,37 +73,37 @@ public final class AddressWriter {
         Set<RoutingType> before = declaredTypes(name, published.get());
         Set<RoutingType> types = typesAfter(spec, published.get());
         if (check(spec, host.name()) instanceof BrokerError invalid) {
-            response.failed(home.loop, invalid);
+            response.failed(home.loop(), invalid);
         } else if (host.partition().checkDeclaration(session, Kind.ADDRESS, name,
                 !types.equals(before)) instanceof BrokerError refusal) {
-            response.failed(home.loop, refusal);
+            response.failed(home.loop(), refusal);
         } else if (types.equals(before)) {
-            home.whenDurable(() -> response.done(home.loop, null));
+            home.whenDurable(() -> response.done(home.loop(), null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
-            response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
+            response.failed(home.loop(), TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
         } else if (host.topology().chargeReserve(session, () -> recordOf(name, types).encode(), response)
                 && (!before.isEmpty()
                         || host.topology().charge(session, definition(name), bytesOf(name), name, response))) {
             publish(name, types);
-            home.whenDurable(() -> response.done(home.loop, null));
+            home.whenDurable(() -> response.done(home.loop(), null));
         }
     }
 
     public void delete(String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().address(name) instanceof Address<QueueProxy> address) {
             if (address.hasQueues()) {
-                response.failed(home.loop, new BrokerError.InUse(Kind.ADDRESS, name, host.name()));
+                response.failed(home.loop(), new BrokerError.InUse(Kind.ADDRESS, name, host.name()));
                 return;
             }
             remove(address);
         }
-        home.whenDurable(() -> response.done(home.loop, null));
+        home.whenDurable(() -> response.done(home.loop(), null));
     }
 
     /** Removes the address's declaration, if it has one. */
     void remove(Address<QueueProxy> address) {
         if (!declaredTypes(address.name(), published.get()).isEmpty()) {
-            host.topology().budget.release(definition(address.name()));
+            host.topology().budget().release(definition(address.name()));
             publish(address.name(), Set.of());
         }
     }
@@ -113,11 +113,11 @@ public final class AddressWriter {
         RoutingTable<QueueProxy> before = published.get();
         published.publish(before.withAddress(name, types));
         host.routesChanged();
-        host.events.onAddressChanged(name, before);
+        host.events().onAddressChanged(name, before);
     }
 
     private AddressDeclared recordOf(String name, Set<RoutingType> types) {
-        return AddressDeclared.of(host.name(), name, types, host.topology().budget.userOf(definition(name)));
+        return AddressDeclared.of(host.name(), name, types, host.topology().budget().userOf(definition(name)));
     }
 
     private static Named definition(String name) {
@@ -141,7 +141,7 @@ public final class AddressWriter {
         RoutingTable<QueueProxy> next = table;
         for (AddressDeclared each : recovered.addresses()) {
             next = next.withAddress(each.name(), each.toSpec().routingTypes());
-            host.topology().budget.restore(definition(each.name()), each.declaredBy(), bytesOf(each.name()));
+            host.topology().budget().restore(definition(each.name()), each.declaredBy(), bytesOf(each.name()));
         }
         return next;
     }

@@ -33,22 +33,22 @@ public final class ClientSession {
     private static final String SUBSCRIPTION = "s";
 
     /** Whether it outlives its connection. */
-    public final boolean durable;
+    private final boolean durable;
 
-    public final long id;
-    public final String queue;
+    private final long id;
+    private final String queue;
 
-    SessionRecord.State state;
+    private SessionRecord.State state;
     /** The state that recovery finds. */
-    SessionRecord.State storedState;
-    ClientSessionRegistry.@Nullable Request holder;
-    ClientSessionRegistry.@Nullable Request successor;
-    Loop.@Nullable Timer timer;
+    private SessionRecord.State storedState;
+    private ClientSessionRegistry.@Nullable Request holder;
+    private ClientSessionRegistry.@Nullable Request successor;
+    private Loop.@Nullable Timer timer;
     /** When its last connection ended, on the monotonic clock; 0 until its timer is first set. */
-    long closedNanos;
+    private long closedNanos;
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
-    public final Share memory;
+    private final Share memory;
     private int receivedIds;
 
     ClientSession(SessionRecord.State state, boolean durable, Share memory) {
@@ -58,6 +58,66 @@ public final class ClientSession {
         this.queue = SessionQueues.ofClient(state.clientId());
         this.durable = durable;
         this.memory = memory;
+    }
+
+    public boolean durable() {
+        return durable;
+    }
+
+    public long id() {
+        return id;
+    }
+
+    public String queue() {
+        return queue;
+    }
+
+    SessionRecord.State state() {
+        return state;
+    }
+
+    void setState(SessionRecord.State state) {
+        this.state = state;
+    }
+
+    SessionRecord.State storedState() {
+        return storedState;
+    }
+
+    ClientSessionRegistry.@Nullable Request holder() {
+        return holder;
+    }
+
+    void setHolder(ClientSessionRegistry.@Nullable Request holder) {
+        this.holder = holder;
+    }
+
+    ClientSessionRegistry.@Nullable Request successor() {
+        return successor;
+    }
+
+    void setSuccessor(ClientSessionRegistry.@Nullable Request successor) {
+        this.successor = successor;
+    }
+
+    Loop.@Nullable Timer timer() {
+        return timer;
+    }
+
+    void setTimer(Loop.@Nullable Timer timer) {
+        this.timer = timer;
+    }
+
+    long closedNanos() {
+        return closedNanos;
+    }
+
+    void setClosedNanos(long closedNanos) {
+        this.closedNanos = closedNanos;
+    }
+
+    public Share memory() {
+        return memory;
     }
 
     public HashMap<String, Long> values() {

@@ -90,7 +90,7 @@ public final class ClientSessionRegistry {
     }
 
     private Loop loop() {
-        return host.home().loop;
+        return host.home().loop();
     }
 
     private Share memoryOf(String user) {
@@ -100,23 +100,23 @@ public final class ClientSessionRegistry {
     public void open(Request request) {
         ClientSession found = sessions.get(request.clientId());
         String user = request.owner().principal().id();
-        boolean own = found != null && found.state.user().equals(user);
+        boolean own = found != null && found.state().user().equals(user);
         if (found != null && !own && isInUse(found)) {
             String reason = "client ID '" + request.clientId() + "' belongs to another user";
-            host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
+            host.home().metrics().accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
             request.response().failed(loop(), new BrokerError.AccessRefused(
-                    user, BrokerError.Kind.QUEUE, found.queue, host.name(), reason));
-        } else if (found != null && found.holder != null) {
-            if (found.successor != null) {
-                found.successor.response().failed(
+                    user, BrokerError.Kind.QUEUE, found.queue(), host.name(), reason));
+        } else if (found != null && found.holder() != null) {
+            if (found.successor() != null) {
+                found.successor().response().failed(
                         loop(), new BrokerError.IdentityInUse(request.clientId(), host.name()));
             }
-            found.successor = request;
-            found.holder.takeOver().run();
+            found.setSuccessor(request);
+            found.holder().takeOver().run();
         } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
-            found.holder = request;
+            found.setHolder(request);
             setAbsent(found, false);
-            update(found, found.state.with(request.expiryMillis(), 0));
+            update(found, found.state().with(request.expiryMillis(), 0));
             host.home().whenDurable(() -> request.response().done(loop(), opened(found, true)));
         } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
                 new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
@@ -129,22 +129,22 @@ public final class ClientSessionRegistry {
     }
 
     private Opened opened(ClientSession session, boolean resumed) {
-        return new Opened(session, resumed, pendingWills.getOrDefault(session.state.clientId(), TreeMap.empty()));
+        return new Opened(session, resumed, pendingWills.getOrDefault(session.state().clientId(), TreeMap.empty()));
     }
 
     private boolean isInUse(ClientSession session) {
-        return session.holder != null || hasQueues(session)
+        return session.holder() != null || hasQueues(session)
                 || (session.hasWillOrReceivedIds() && !hasLostItsQueue(session));
     }
 
     private boolean hasQueues(ClientSession session) {
-        return host.table().queue(session.queue) != null
+        return host.table().queue(session.queue()) != null
                 || sharedQueuesOf(session).stream().anyMatch(name -> host.table().queue(name) != null);
     }
 
     /** An operator or a slow-consumer policy ends a session by deleting its queue. */
     private boolean hasLostItsQueue(ClientSession session) {
-        return host.table().queue(session.queue) == null
+        return host.table().queue(session.queue()) == null
                 && session.subscriptions().stream().anyMatch(each -> each.group().isEmpty());
     }
 
@@ -158,12 +158,12 @@ public final class ClientSessionRegistry {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
-                .filter(each -> each.state.user().equals(user))
-                .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
+                .filter(each -> each.state().user().equals(user))
+                .filter(each -> each.holder() == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
                 .limit(MAX_EVICTIONS)
                 .toList();
         empty.forEach(this::end);
-        host.home().counters.add(Counter.EXPIRED_SESSIONS, empty.size());
+        host.home().counters().add(Counter.EXPIRED_SESSIONS, empty.size());
         nextEvictionNanos = loop().nanoTime() + (empty.isEmpty() ? EVICTION_BACKOFF_NANOS : 0);
     }
 
@@ -174,16 +174,16 @@ public final class ClientSessionRegistry {
             return;
         }
         ClientSession session = add(state, request.expiryMillis() > 0);
-        session.holder = request;
+        session.setHolder(request);
         session.append(host.home(), state);
-        host.home().counters.increment(Counter.RESUMABLE_SESSIONS);
+        host.home().counters().increment(Counter.RESUMABLE_SESSIONS);
         Runnable respond = () -> request.response().done(loop(), opened(session, false));
-        deleteQueue(session.queue, session.durable || replaces ? () -> host.home().whenDurable(respond) : respond);
+        deleteQueue(session.queue(), session.durable() || replaces ? () -> host.home().whenDurable(respond) : respond);
     }
 
     private ClientSession add(State state, boolean durable) {
         ClientSession session = new ClientSession(state, durable, memoryOf(state.user()).connection(state.clientId()));
-        session.memory.acquire(bytesOf(state));
+        session.memory().acquire(bytesOf(state));
         sessions.put(state.clientId(), session);
         return session;
     }
@@ -196,8 +196,8 @@ public final class ClientSessionRegistry {
 
     /** Stores a new state, and schedules what is due next if the session has no connection. */
     private void update(ClientSession session, State state) {
-        session.memory.acquire(bytesOf(state) - bytesOf(session.state));
-        session.state = state;
+        session.memory().acquire(bytesOf(state) - bytesOf(session.state()));
+        session.setState(state);
         session.storeState(host.home());
         schedule(session);
     }
@@ -208,58 +208,58 @@ public final class ClientSessionRegistry {
     }
 
     private void schedule(ClientSession session) {
-        State state = session.state;
-        if (session.timer != null) {
-            session.timer.cancel();
-            session.timer = null;
+        State state = session.state();
+        if (session.timer() != null) {
+            session.timer().cancel();
+            session.setTimer(null);
         }
         boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
         long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
         if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
-            if (session.closedNanos == 0) {
+            if (session.closedNanos() == 0) {
                 long closedFor = Math.max(0, loop().currentTimeMillis() - state.closedMillis());
-                session.closedNanos = loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor);
+                session.setClosedNanos(loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor));
             }
             long remaining =
-                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
-            session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
+                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos()));
+            session.setTimer(loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (host.placement().isFrozen()) {
-                    session.timer = null;
+                    session.setTimer(null);
                 } else if (willFirst) {
                     publishWill(session);
                     update(session, state.with(state.expiryMillis(), state.closedMillis()));
                 } else {
-                    host.home().counters.increment(Counter.EXPIRED_SESSIONS);
+                    host.home().counters().increment(Counter.EXPIRED_SESSIONS);
                     end(session);
                 }
-            });
+            }));
         }
     }
 
     /** Takes a session back from its connection. */
     public void close(ClientSession session, long expiryMillis, @Nullable Will will) {
-        boolean ends = expiryMillis == 0 || !session.durable || host.isDeleted();
+        boolean ends = expiryMillis == 0 || !session.durable() || host.isDeleted();
         boolean delayed = will != null && will.delayMillis() > 0 && !ends;
-        UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
-        session.holder = null;
+        UserPrincipal user = will == null ? null : requireNonNull(session.holder()).owner().principal();
+        session.setHolder(null);
         if (!ends) {
             setOfflineTopics(session); // the session may subscribe to its own will
         }
         if (will != null && !delayed) {
-            publishWill(requireNonNull(user), session.state.clientId(), will.message());
+            publishWill(requireNonNull(user), session.state().clientId(), will.message());
         }
         if (ends) {
             end(session);
         } else {
-            session.closedNanos = 0;
-            State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
+            session.setClosedNanos(0);
+            State closed = session.state().with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
                             encode(will.message()), claimsOf(requireNonNull(user), closed.clientId(), will.message()))
                     : closed);
         }
-        if (session.successor instanceof Request next) {
-            session.successor = null;
+        if (session.successor() instanceof Request next) {
+            session.setSuccessor(null);
             open(next);
         }
     }
@@ -285,7 +285,7 @@ public final class ClientSessionRegistry {
 
     private void setOfflineTopics(ClientSession session) {
         setAbsent(session, true);
-        if (host.table().queue(session.queue) instanceof QueueProxy proxy) {
+        if (host.table().queue(session.queue()) instanceof QueueProxy proxy) {
             proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(session.offlineTopics()));
         }
     }
@@ -316,22 +316,22 @@ public final class ClientSessionRegistry {
         addPendingWills(clientId, will.routingKey(), 1);
         requireNonNull(wills).publish(user, clientId, will, () -> {
             TreeMap<String, Integer> remaining = addPendingWills(clientId, will.routingKey(), -1);
-            if (sessions.get(clientId) instanceof ClientSession session && session.holder != null) {
-                session.holder.onWillEnded().accept(remaining);
+            if (sessions.get(clientId) instanceof ClientSession session && session.holder() != null) {
+                session.holder().onWillEnded().accept(remaining);
             }
         });
     }
 
     private void publishWill(ClientSession session) {
-        State state = session.state;
+        State state = session.state();
         if (state.will().bytes().length == 0) {
             return;
         }
         UserPrincipal user = host.config().users().apply(state.user(), state.claims());
         if (user == null) {
-            host.home().metrics.accessDenied(
+            host.home().metrics().accessDenied(
                     "the will of client ID '" + state.clientId() + "', whose user '" + state.user() + "' is unknown");
-            host.home().counters.increment(Counter.DROPPED_WILLS);
+            host.home().counters().increment(Counter.DROPPED_WILLS);
             return;
         }
         try {
@@ -340,20 +340,20 @@ public final class ClientSessionRegistry {
             publishWill(user, state.clientId(),
                     message.scope(state.willRetained() ? AddressScope.RETAINED : AddressScope.NONE));
         } catch (MalformedRecordException e) {
-            host.home().counters.increment(Counter.DROPPED_WILLS);
+            host.home().counters().increment(Counter.DROPPED_WILLS);
         }
     }
 
     /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
     public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
         return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
-            if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
+            if (!isIdle(session, idle) || (user != null && !user.equals(session.state().user()))) {
                 return null;
             }
             if (!dryRun) {
                 end(session);
             }
-            return session.id;
+            return session.id();
         }).thenCompose(ended -> {
             CompletableFuture<Integer> result = new CompletableFuture<>();
             // The barrier lets the queues' loops finish their deletions.
@@ -364,8 +364,8 @@ public final class ClientSessionRegistry {
     }
 
     private boolean isIdle(ClientSession session, Duration idle) {
-        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
-        return session.holder == null && sessions.get(session.state.clientId()) == session
+        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state().closedMillis());
+        return session.holder() == null && sessions.get(session.state().clientId()) == session
                 && Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
     }
 
@@ -375,20 +375,20 @@ public final class ClientSessionRegistry {
 
     /** Ends a session, unless it has ended or a connection still has to close it. */
     void end(ClientSession session) {
-        if (session.holder != null || !sessions.remove(session.state.clientId(), session)) {
+        if (session.holder() != null || !sessions.remove(session.state().clientId(), session)) {
             return;
         }
-        if (session.timer != null) {
-            session.timer.cancel();
+        if (session.timer() != null) {
+            session.timer().cancel();
         }
         publishWill(session);
-        session.append(host.home(), new SessionRecord.Ended(session.id));
+        session.append(host.home(), new SessionRecord.Ended(session.id()));
         setAbsent(session, false);
         sharedQueuesOf(session).forEach(this::leave);
-        deleteQueue(session.queue, () -> {});
-        session.memory.release(bytesOf(session.state) + session.values().keySet().toJavaStream()
+        deleteQueue(session.queue(), () -> {});
+        session.memory().release(bytesOf(session.state()) + session.values().keySet().toJavaStream()
                 .mapToLong(ClientSession::bytesOf).sum());
-        host.home().counters.decrement(Counter.RESUMABLE_SESSIONS);
+        host.home().counters().decrement(Counter.RESUMABLE_SESSIONS);
     }
 
     private static List<String> sharedQueuesOf(ClientSession session) {
@@ -426,11 +426,11 @@ public final class ClientSessionRegistry {
     /** Passes on the records from which a checkpoint restores the sessions. */
     public void forEachRecord(Consumer<SessionRecord> action) {
         for (ClientSession session : sessions.values()) {
-            if (session.durable) {
+            if (session.durable()) {
                 session.storeState(host.home());
-                action.accept(session.storedState);
+                action.accept(session.storedState());
                 session.values().forEach((name, value) -> action.accept(
-                        new SessionRecord.Value(session.id, name, value, 0, 0)));
+                        new SessionRecord.Value(session.id(), name, value, 0, 0)));
             }
         }
     }
@@ -446,12 +446,12 @@ public final class ClientSessionRegistry {
 
     /** Starts the expiry of the restored sessions, and deletes the queues whose sessions ended just before a crash. */
     public void start() {
-        host.home().counters.add(Counter.RESUMABLE_SESSIONS, sessions.size());
+        host.home().counters().add(Counter.RESUMABLE_SESSIONS, sessions.size());
         Set<String> used = new HashSet<>(members.keySet());
         for (ClientSession session : new ArrayList<>(sessions.values())) {
-            used.add(session.queue);
-            if (session.holder == null && session.state.closedMillis() == 0) {
-                close(session, session.state.expiryMillis(), null);
+            used.add(session.queue());
+            if (session.holder() == null && session.state().closedMillis() == 0) {
+                close(session, session.state().expiryMillis(), null);
             } else {
                 setOfflineTopics(session);
                 schedule(session);

@@ -63,7 +63,7 @@ final class DeadLetterQueueCreator {
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalStateException("invalid dead-letter queue arguments", e);
         }
-        Loop loop = host.home().loop;
+        Loop loop = host.home().loop();
         host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options,
                 new CrossLoopCallback<>(loop, Callback.of(_ -> {}, error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(
                         LOG, failures, loop.nanoTime(),
@@ -76,7 +76,7 @@ final class DeadLetterQueueCreator {
         if (host.isDeleted() || !host.settings().isCreatedOnDemand(source, target)) {
             return false;
         }
-        host.home().loop.execute(() -> host.change(host.home().loop, _ -> create(target)));
+        host.home().loop().execute(() -> host.change(host.home().loop(), _ -> create(target)));
         return true;
     }
 

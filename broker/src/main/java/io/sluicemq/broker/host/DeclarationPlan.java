@@ -263,7 +263,7 @@ public final class DeclarationPlan {
     }
 
     private <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<Object> done) {
-        return new CrossLoopCallback<>(host().home().loop, Callback.of(done::onSuccess, done::onFailure));
+        return new CrossLoopCallback<>(host().home().loop(), Callback.of(done::onSuccess, done::onFailure));
     }
 
     /** Also deletes resources, to which the declarations must not refer. */
@@ -275,7 +275,7 @@ public final class DeclarationPlan {
     }
 
     private void delete(Object spec, QueueOwner owner, CrossLoopCallback<@Nullable Void> response) {
-        Loop home = host().home().loop;
+        Loop home = host().home().loop();
         switch (spec) {
             case AddressSpec address -> host().topology().addresses().delete(address.name(), response);
             case ExchangeSpec exchange -> host().topology().deleteExchange(exchange.name(), false, response);
@@ -283,7 +283,7 @@ public final class DeclarationPlan {
             case QueueSpec queue when host().table().queue(queue.name()) instanceof QueueProxy proxy ->
                 proxy.run(home, () -> {
                     proxy.queue().remove();
-                    proxy.whenDiscarded(() -> host().respondAfterRemoval(proxy.home().loop, response, null));
+                    proxy.whenDiscarded(() -> host().respondAfterRemoval(proxy.home().loop(), response, null));
                 });
             default -> response.done(home, null);
         }
@@ -308,7 +308,7 @@ public final class DeclarationPlan {
             }
         };
         QueueOwner owner = new BrokerQueueOwner(host(), "the broker's definitions");
-        Loop loop = host().home().loop;
+        Loop loop = host().home().loop();
         loop.execute(() -> {
             pending = batch.size();
             batch.forEach(change -> host().change(loop, _ -> change.action().accept(owner, Callback.of(

@@ -82,7 +82,7 @@ public final class HistoryStreams implements TopologyListener {
         for (QueueProxy stream : List.copyOf(streams.values())) {
             if (wanted.stream().noneMatch(each -> each.name().equals(stream.queue().name()))) {
                 streams.remove(stream.queue().name());
-                stream.run(host.home().loop, stream.queue()::remove);
+                stream.run(host.home().loop(), stream.queue()::remove);
             }
         }
         wanted.stream().filter(each -> !streams.containsKey(each.name())).forEach(this::declare);
@@ -96,7 +96,7 @@ public final class HistoryStreams implements TopologyListener {
             throw new IllegalStateException("invalid arguments for the stream of a history", e);
         }
         host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, Ownership.INTERNAL, options,
-                null, new CrossLoopCallback<>(host.home().loop, Callback.of(_ -> {},
+                null, new CrossLoopCallback<>(host.home().loop(), Callback.of(_ -> {},
                         error -> LogEvent.HISTORY_NOT_CREATED.log(LOG,
                                 "Failed to create the history stream '{}' in virtual host '{}': {}", spec.name(),
                                 host.name(), error))));
@@ -126,9 +126,9 @@ public final class HistoryStreams implements TopologyListener {
     /** Completes with whether the events of all loops have reached their streams. May be called from any thread. */
     public CompletableFuture<Boolean> flush() {
         CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
-        for (Loop loop : host.home().loops) {
+        for (Loop loop : host.home().loops()) {
             CompletableFuture<Boolean> own = new CompletableFuture<>();
-            loop.execute(() -> host.queueHost(loop.index()).history.flushAll(own::complete));
+            loop.execute(() -> host.queueHost(loop.index()).history().flushAll(own::complete));
             all = all.thenCombine(own, Boolean::logicalAnd);
         }
         return all;
@@ -139,7 +139,7 @@ public final class HistoryStreams implements TopologyListener {
         if (catalog().all().isEmpty()) {
             return CompletableFuture.completedFuture(true);
         }
-        return flush().thenCompose(complete -> BatchedLoopQuery.query(host.home().loop, () -> {
+        return flush().thenCompose(complete -> BatchedLoopQuery.query(host.home().loop(), () -> {
             if (complete && recovered.isEmpty()) {
                 stopped = true;
                 catalog().all().forEach(each -> recorder().mark(each, HistoryEventKind.STOPPED));

@@ -90,7 +90,7 @@ public final class HostPlacement {
     public void leave() {
         users.add(-1);
         if (isFrozen() && users.sum() == 0) {
-            host.home().loop.execute(this::checkIdle);
+            host.home().loop().execute(this::checkIdle);
         }
     }
 
@@ -106,7 +106,7 @@ public final class HostPlacement {
     /** Completes when a frozen copy has no users, and fails if it is activated first. */
     public CompletableFuture<Void> whenIdle() {
         CompletableFuture<Void> idle = new CompletableFuture<>();
-        host.home().loop.execute(() -> {
+        host.home().loop().execute(() -> {
             awaitingIdle.add(idle);
             checkIdle();
         });
@@ -133,7 +133,7 @@ public final class HostPlacement {
             if (wasFrozen && !isFrozen()) {
                 checkIdle();
                 host.clientSessions().onUnfrozen();
-                host.histories.apply();
+                host.histories().apply();
                 resumeQueues();
             }
         });
@@ -162,23 +162,23 @@ public final class HostPlacement {
 
     private CompletableFuture<Void> record(Runnable change) {
         LoopContext home = host.home();
-        return BatchedLoopQuery.query(home.loop, () -> {
+        return BatchedLoopQuery.query(home.loop(), () -> {
             change.run();
             home.journal().append(toRecord());
             VirtualHostCopy recorded = copy();
-            return VirtualHostDeletion.awaitDurable(home.loop, home).thenRun(() -> durableCopy.publish(recorded));
+            return VirtualHostDeletion.awaitDurable(home.loop(), home).thenRun(() -> durableCopy.publish(recorded));
         }).thenCompose(durable -> durable);
     }
 
     private void resumeQueues() {
         for (LoopContext context : contexts) {
-            context.loop.execute(() -> queuesOn(context).forEach(Queue::onUnfrozen));
+            context.loop().execute(() -> queuesOn(context).forEach(Queue::onUnfrozen));
         }
     }
 
     /** Returns the host's queues, including deleted ones that still have dead letters. Call on that loop. */
     public List<Queue> queuesOn(LoopContext context) {
-        return context.queuesById.values().stream()
+        return context.queuesById().values().stream()
                 .filter(queue -> queue.account().virtualHost().equals(host.name()))
                 .sorted(Comparator.comparingLong(Queue::id))
                 .toList();

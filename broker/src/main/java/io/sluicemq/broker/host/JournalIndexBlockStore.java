@@ -58,12 +58,12 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public Loop loop() {
-        return context.loop;
+        return context.loop();
     }
 
     @Override
     public int leafEntries() {
-        long shareBytes = context.memory.maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
+        long shareBytes = context.memory().maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
         long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
                 context.journal().segmentBytes() / SEGMENT_BYTES_PER_LEAF_ENTRY);
         return Integer.highestOneBit(Math.clamp(entries, MIN_LEAF_ENTRIES, BlockContents.MAX_ENTRIES));
@@ -71,7 +71,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public int maxScheduledEntries() {
-        long entries = Math.min(context.memory.maxResidentBytes() / ScheduledMessage.HEAP_BYTES,
+        long entries = Math.min(context.memory().maxResidentBytes() / ScheduledMessage.HEAP_BYTES,
                 context.journal().segmentBytes() / SEGMENT_BYTES_PER_SCHEDULED_ENTRY);
         return (int) Math.max(entries, 2 * MIN_LEAF_ENTRIES);
     }
@@ -81,12 +81,12 @@ final class JournalIndexBlockStore implements IndexBlockStore {
         ByteBuffer record = contents.toRecord(queue.id(), firstSequence);
         int bytes = record.remaining();
         // Consumers load blocks on a full disk too, so the reserve is better spent than the heap.
-        long position = context.journal().appendIndexBlock(record, context.memory.isLow());
+        long position = context.journal().appendIndexBlock(record, context.memory().isLow());
         if (position == BrokerJournal.NONE) {
             return null;
         }
-        context.counters.increment(Counter.INDEX_BLOCKS);
-        context.counters.increment(Counter.INDEX_BLOCK_WRITES);
+        context.counters().increment(Counter.INDEX_BLOCKS);
+        context.counters().increment(Counter.INDEX_BLOCK_WRITES);
         IndexBlock block = contents.summarize(position, bytes, firstSequence, lastSequence);
         countChange(block);
         return block;
@@ -115,13 +115,13 @@ final class JournalIndexBlockStore implements IndexBlockStore {
             @Override
             public void onComplete(int records, @Nullable IOException failure) {
                 if (contents != null) {
-                    context.counters.increment(Counter.INDEX_BLOCK_READS);
+                    context.counters().increment(Counter.INDEX_BLOCK_READS);
                     onRead.accept(contents);
                     return;
                 }
                 IOException cause = requireNonNull(failure == null ? malformed : failure);
                 if (context.journal().contains(block.position())) { // otherwise the block was released meanwhile
-                    LogEvent.INDEX_UNREADABLE.log(LOG, failures, context.loop.nanoTime(),
+                    LogEvent.INDEX_UNREADABLE.log(LOG, failures, context.loop().nanoTime(),
                             "Failed to read an index block of {}, which lists {} messages. Cause: {}", queue,
                             block.totals().entries(), cause.toString());
                 }
@@ -139,7 +139,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public void release(IndexBlock block) {
-        context.counters.decrement(Counter.INDEX_BLOCKS);
+        context.counters().decrement(Counter.INDEX_BLOCKS);
         context.journal().releasePaged(block.position(), block.payloadBytes());
         countChange(block);
     }
@@ -208,7 +208,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 onUnlinked(block);
                 release(block);
             } else {
-                context.counters.decrement(Counter.INDEX_BLOCKS);
+                context.counters().decrement(Counter.INDEX_BLOCKS);
                 queue.journal().releaseRecord(block.position(), block.payloadBytes(), null);
             }
             next();
@@ -220,7 +220,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 context.journal().requestCheckpoint();
                 onRead(new BlockContents(List.of(), List.of()));
             } else {
-                context.loop.schedule(RETRY_NANOS, this::next);
+                context.loop().schedule(RETRY_NANOS, this::next);
             }
         }
     }

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class LoopQueueHost implements QueueHost {
 
-    final HistoryRecorder history;
+    private final HistoryRecorder history;
 
     private final VirtualHost host;
     private final LoopContext context;
@@ -45,28 +45,33 @@ public final class LoopQueueHost implements QueueHost {
     LoopQueueHost(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
-        this.history = new HistoryRecorder(context, host.histories::catalog, host.config().names());
+        this.history = new HistoryRecorder(context, host.histories()::catalog, host.config().names());
         this.services = new QueueServices(
-                context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
-                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching,
+                context.loop(), context.memory(), context.counters(), context.metrics().history(),
+                context.metrics()::limitExceeded,
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching(),
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
-                context.metrics.events, host.topicConsumers,
+                context.metrics().events(), host.topicConsumers(),
                 () -> host.placement().isFrozen() && !host.isDeleted());
         this.deadLetters =
-                new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
+                new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues()::createOnDemand);
+    }
+
+    HistoryRecorder history() {
+        return history;
     }
 
     /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
     public void open() {
-        context.journalBackpressure.addCapacityListener(capacityListener);
+        context.journalBackpressure().addCapacityListener(capacityListener);
     }
 
     /** Unregisters a deleted host once none of its work waits for the journal. */
     void close() {
         history.flush();
         if (awaitingJournal.isEmpty() && !deadLetters.awaitsJournal()) {
-            context.journalBackpressure.removeCapacityListener(capacityListener);
+            context.journalBackpressure().removeCapacityListener(capacityListener);
         } else {
             awaitingJournal.add(this::close);
         }
@@ -75,7 +80,7 @@ public final class LoopQueueHost implements QueueHost {
     private void onJournalCapacity() {
         deadLetters.onJournalCapacity();
         history.flush();
-        awaitingJournal.forEach(context.loop::execute);
+        awaitingJournal.forEach(context.loop()::execute);
         awaitingJournal.clear();
         if (context == host.home()) {
             host.resumeChanges();
@@ -109,29 +114,29 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public void recount() {
-        host.home().loop.execute(() -> host.recount().start(false, () -> {}));
+        host.home().loop().execute(() -> host.recount().start(false, () -> {}));
     }
 
     @Override
     public void onRemoved(Queue queue) {
-        context.counters.add(Counter.QUEUES, queue.kind() == QueueKind.HISTORY ? 0 : -1);
-        context.queues.remove(queue);
-        context.disk.remove(queue);
-        context.memory.holders().onRemoved(queue);
-        context.periodicTasks.cancel(queue);
+        context.counters().add(Counter.QUEUES, queue.kind() == QueueKind.HISTORY ? 0 : -1);
+        context.queues().remove(queue);
+        context.disk().remove(queue);
+        context.memory().holders().onRemoved(queue);
+        context.periodicTasks().cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
             queue.persistence().recordDeadLetters(context.journal()::append);
             context.journal().append(queue.persistence().tombstone());
         } else if (queue.journal().tryDeleteFromFullJournal()) {
-            context.queuesById.remove(queue.id());
+            context.queuesById().remove(queue.id());
         } else {
             deleteFromJournal(queue);
         }
-        context.loop.send(host.home().loop, () -> host.topology().queueRemoved(queue));
+        context.loop().send(host.home().loop(), () -> host.topology().queueRemoved(queue));
     }
 
     void deleteFromJournal(Queue queue) {
-        context.queuesById.remove(queue.id());
+        context.queuesById().remove(queue.id());
         if (queue.isJournaled()) {
             context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
@@ -149,7 +154,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public SlowConsumerListener slowConsumerListener() {
-        return context.metrics.slowConsumers;
+        return context.metrics().slowConsumers();
     }
 
     @Override

@@ -250,7 +250,7 @@ public final class PartitionRules {
     /** Creates a dead-letter queue that another partition has created for its first dead letter. Home loop only. */
     public void onOffered(String queue) {
         if (host.settings().receivesDeadLetters(queue)) {
-            host.change(host.home().loop, _ -> host.deadLetterQueues.create(queue));
+            host.change(host.home().loop(), _ -> host.deadLetterQueues().create(queue));
         }
     }
 }

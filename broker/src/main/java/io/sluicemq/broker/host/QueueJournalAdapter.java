@@ -67,7 +67,7 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private boolean hasTombstone() {
-        return queue.isRemoved() && context.queuesById.containsKey(queue.id());
+        return queue.isRemoved() && context.queuesById().containsKey(queue.id());
     }
 
     @Override
@@ -212,13 +212,13 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public void onStored(boolean persistent, long sizeBytes, long shareBytes) {
         if (queue.disk().onStored(persistent, sizeBytes, shareBytes)) {
-            context.disk.track(queue);
+            context.disk().track(queue);
         }
     }
 
     @Override
     public void requestDiskSample() {
-        context.disk.onUsageChanged();
+        context.disk().onUsageChanged();
     }
 
     @Override
@@ -233,7 +233,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void requestPageOut() {
-        context.memory.pageOuts().add(queue);
+        context.memory().pageOuts().add(queue);
     }
 
     @Override
@@ -246,9 +246,9 @@ final class QueueJournalAdapter implements QueueJournal {
         long bytes = withoutChunks(positions, count, sizeBytes);
         boolean large = bytes / count >= OutputHold.MIN_BYTES;
         Runnable reserve =
-                () -> context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
+                () -> context.memory().reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
         if (large) {
-            context.memory.budget().unsent().admitRead(context.loop, bytes, reserve);
+            context.memory().budget().unsent().admitRead(context.loop(), bytes, reserve);
         } else {
             reserve.run();
         }
@@ -277,12 +277,12 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public boolean quarantine(IOException failure) {
         if (!(failure instanceof CorruptJournalException corrupt)) {
-            LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, context.loop.nanoTime(),
+            LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, context.loop().nanoTime(),
                     "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}", queue,
                     failure.toString());
             return false;
         }
-        context.counters.increment(Counter.QUARANTINED);
+        context.counters().increment(Counter.QUARANTINED);
         LogEvent.MESSAGE_QUARANTINED.log(LOG, "Quarantined a corrupt message of {}: {} at offset {}", queue,
                 corrupt.file(), corrupt.offset());
         return true;
@@ -303,8 +303,8 @@ final class QueueJournalAdapter implements QueueJournal {
                 if (decodeError != null) {
                     return;
                 }
-                context.counters.increment(Counter.PAGED_IN);
-                context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
+                context.counters().increment(Counter.PAGED_IN);
+                context.counters().add(Counter.PAGED_IN_BYTES, payload.remaining());
                 try {
                     Message message = queueHost.decode(MessageRecord.afterOmission(payload)).forQueue(queue.id());
                     decodeError = corruption(message);
@@ -319,10 +319,10 @@ final class QueueJournalAdapter implements QueueJournal {
 
             @Override
             public void onComplete(int records, @Nullable IOException failure) {
-                context.memory.reads().release(bytes);
+                context.memory().reads().release(bytes);
                 batch.onComplete(decoded, decodeError == null ? failure : decodeError);
                 if (large) {
-                    context.memory.budget().unsent().onReadCompleted(bytes);
+                    context.memory().budget().unsent().onReadCompleted(bytes);
                 }
             }
         });
@@ -336,9 +336,9 @@ final class QueueJournalAdapter implements QueueJournal {
         if (position < 0) {
             Message message = requireNonNull(messages.firstMessage());
             if (message.charge() != null) {
-                message.charge().onRemoved(context.loop);
+                message.charge().onRemoved(context.loop());
             }
-            context.memory.release(message);
+            context.memory().release(message);
         } else {
             discardRecord(messages.firstLocation(), messages.firstShare(), queueDeleted);
         }

@@ -79,7 +79,7 @@ final class RoutingRuleApplier {
     /** Creates a divert's target after a client has deleted it, or another queue that used up the quota. */
     void onQueueRemoved(String name) {
         if (host.rules().targetQueues().anyMatch(each -> each.equals(name) || !host.table().hasDefaultRoute(each))) {
-            host.home().loop.execute(this::createTargetQueues);
+            host.home().loop().execute(this::createTargetQueues);
         }
     }
 }

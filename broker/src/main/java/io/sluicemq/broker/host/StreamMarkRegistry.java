@@ -58,7 +58,7 @@ public final class StreamMarkRegistry {
     public void restore(BridgeRecord.Mark mark) {
         streams.put(mark.stream(), new StreamState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
-        host.topology().budget.shareOfUser(mark.user()).acquire(sizeBytes(mark.stream()));
+        host.topology().budget().shareOfUser(mark.user()).acquire(sizeBytes(mark.stream()));
         bytesByUser.merge(mark.user(), sizeBytes(mark.stream()), Long::sum);
     }
 
@@ -78,24 +78,24 @@ public final class StreamMarkRegistry {
             CrossLoopCallback<SnapshotRef<BridgeRecord.Mark>> response) {
         LoopContext home = host.home();
         if (host.isDeleted()) {
-            response.failed(home.loop, host.notFound());
+            response.failed(home.loop(), host.notFound());
             return;
         }
         if (!streams.containsKey(name)) {
             // All shards share one user, and each has at most one stream per queue.
             boolean fromShard = host.partition().isPartitioned() && user.equals(ShardNetwork.USER);
             if (!fromShard && bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
-                home.metrics.limitExceeded(
+                home.metrics().limitExceeded(
                         "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
                 response.failed(
-                        home.loop,
+                        home.loop(),
                         new BrokerError.LimitReached("bytes of link streams", user, host.name(), MAX_BYTES_PER_USER));
                 return;
             }
             BridgeRecord.Mark mark = new BridgeRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
-            if (home.reserve.tryAcquire(host.holder().user(user),
+            if (home.reserve().tryAcquire(host.holder().user(user),
                     () -> mark.encode().length) instanceof BrokerError error) {
-                response.failed(home.loop, error);
+                response.failed(home.loop(), error);
                 return;
             }
             restore(mark);
@@ -107,20 +107,22 @@ public final class StreamMarkRegistry {
             String reason = "the link's stream belongs to another user; log in as the previous user, or remove its"
                     + " 'link: true' on the receiving broker";
             response.failed(
-                    home.loop, new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
+                    home.loop(),
+                    new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
             return;
         }
         Receiver previous = stream.receiver;
         stream.receiver = receiver;
         Runnable respond = () -> {
             setOwner(stream, user);
-            home.whenDurable(() -> response.done(home.loop, stream.mark));
+            home.whenDurable(() -> response.done(home.loop(), stream.mark));
         };
         if (previous == null) {
             respond.run();
         } else {
             // A message that the previous receiver stored after the mark was read would be sent again.
-            home.loop.send(previous.loop(), () -> previous.handOver(() -> previous.loop().send(home.loop, respond)));
+            home.loop().send(previous.loop(),
+                    () -> previous.handOver(() -> previous.loop().send(home.loop(), respond)));
         }
     }
 
@@ -130,7 +132,7 @@ public final class StreamMarkRegistry {
         if (!old.user().equals(user) && !host.isDeleted()) {
             releaseQuota(old);
             bytesByUser.merge(user, sizeBytes(old.stream()), Long::sum);
-            host.topology().budget.shareOfUser(user).acquire(sizeBytes(old.stream()));
+            host.topology().budget().shareOfUser(user).acquire(sizeBytes(old.stream()));
             var owned = new BridgeRecord.Mark(old.streamId(), old.highWaterMark(), old.host(), old.stream(), user);
             stream.mark.publish(owned);
             append(owned);
@@ -140,7 +142,7 @@ public final class StreamMarkRegistry {
     private void releaseQuota(BridgeRecord.Mark mark) {
         bytesByUser.merge(mark.user(), -sizeBytes(mark.stream()), Long::sum);
         bytesByUser.remove(mark.user(), 0L);
-        host.topology().budget.shareOfUser(mark.user()).release(sizeBytes(mark.stream()));
+        host.topology().budget().shareOfUser(mark.user()).release(sizeBytes(mark.stream()));
     }
 
     /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */

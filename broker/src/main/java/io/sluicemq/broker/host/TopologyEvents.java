@@ -18,7 +18,7 @@ import java.util.Map;
 public record TopologyEvents(VirtualHost host) implements TopologyListener {
 
     private EventSource events() {
-        return host.home().metrics.events;
+        return host.home().metrics().events();
     }
 
     public static Map<Field, Object> fieldsOf(QueueProxy queue) {

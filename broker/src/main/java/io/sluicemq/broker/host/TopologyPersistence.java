@@ -44,14 +44,14 @@ public final class TopologyPersistence {
 
     /** The records that describe the durable part of the topology, for a checkpoint. */
     public List<TopologyRecord> durableRecords() {
-        home.loop.assertCurrent();
+        home.loop().assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
         List<TopologyRecord> records = new ArrayList<>(writer.addresses().durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
                 records.add(ExchangeDeclared.of(host.name(), exchange.spec().toDeclaration(),
-                        writer.budget.userOf(new Named(Kind.EXCHANGE, exchange.name()))));
+                        writer.budget().userOf(new Named(Kind.EXCHANGE, exchange.name()))));
             }
         }
         for (QueueProxy proxy : table.queues()) {
@@ -66,7 +66,7 @@ public final class TopologyPersistence {
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             for (Binding binding : exchange.bindings()) {
                 if (TopologyWriter.isDurable(table, binding)) {
-                    records.add(Bound.of(host.name(), binding.toSpec(), writer.budget.userOf(binding)));
+                    records.add(Bound.of(host.name(), binding.toSpec(), writer.budget().userOf(binding)));
                 }
             }
         }
@@ -91,7 +91,7 @@ public final class TopologyPersistence {
                 table = applied.table();
                 exchanges++;
                 host.updateExchangeAccount(each.name());
-                writer.budget.restore(new Named(Kind.EXCHANGE, each.name()), each.declaredBy(),
+                writer.budget().restore(new Named(Kind.EXCHANGE, each.name()), each.declaredBy(),
                         HeapSizeEstimator.ofExchange(spec));
             }
         }
@@ -107,7 +107,7 @@ public final class TopologyPersistence {
                 if (queue.kind() != QueueKind.HISTORY) {
                     host.usage().queues().acquire();
                 }
-                writer.budget.restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
+                writer.budget().restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
                         TopologyBudget.bytesOf(queue.spec(), queue.options()));
                 if (each.declaredBy() != null) {
                     host.queuesByUser().acquire(each.declaredBy());
@@ -121,7 +121,7 @@ public final class TopologyPersistence {
             if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 bindings++;
-                writer.budget.restore(binding, each.declaredBy(), TopologyBudget.bytesOf(binding, table));
+                writer.budget().restore(binding, each.declaredBy(), TopologyBudget.bytesOf(binding, table));
             }
         }
         published.publish(table);
@@ -130,19 +130,19 @@ public final class TopologyPersistence {
         }
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
-            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+            proxy.home().loop().execute(() -> proxy.restore(each.messages()));
         }
         for (RecoveredQueue each : recovered.tombstones()) {
             QueueProxy proxy = writer.recreate(each);
             restored.add(proxy);
-            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
+            proxy.home().loop().execute(() -> proxy.restore(each.messages()));
         }
         int exchangeCount = exchanges;
         int bindingCount = bindings;
-        home.loop.execute(() -> {
-            home.counters.add(Counter.QUEUES, restored.stream().filter(QueueProxy::isRoutable).count());
-            home.counters.add(Counter.EXCHANGES, exchangeCount);
-            home.counters.add(Counter.BINDINGS, bindingCount);
+        home.loop().execute(() -> {
+            home.counters().add(Counter.QUEUES, restored.stream().filter(QueueProxy::isRoutable).count());
+            home.counters().add(Counter.EXCHANGES, exchangeCount);
+            home.counters().add(Counter.BINDINGS, bindingCount);
             host.slowConsumerSettings().restored(published.get());
         });
         return restored;

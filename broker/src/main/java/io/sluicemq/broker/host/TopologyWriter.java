@@ -62,7 +62,7 @@ public final class TopologyWriter {
     private final LoopContext home;
     private final LoopContext[] contexts;
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
-    final TopologyBudget budget;
+    private final TopologyBudget budget;
     private final AddressWriter addresses;
     private int nextLoop;
 
@@ -78,7 +78,11 @@ public final class TopologyWriter {
         this.published = published;
         this.budget = budget;
         this.addresses = new AddressWriter(host, home, published);
-        this.nextLoop = home.loop.index();
+        this.nextLoop = home.loop().index();
+    }
+
+    TopologyBudget budget() {
+        return budget;
     }
 
     public AddressWriter addresses() {
@@ -97,15 +101,15 @@ public final class TopologyWriter {
     /** Returns whether a new definition fits into topology memory, and otherwise fails the response. */
     boolean checkCapacity(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
         if (host.isDeleted()) {
-            response.failed(home.loop, host.notFound());
+            response.failed(home.loop(), host.notFound());
             return false;
         }
         Share share = budget.shareOf(session.holder());
         if (share.fits(bytes)) {
             return true;
         }
-        response.failed(home.loop,
-                home.metrics.overloaded(share, "definition of " + bytes + " bytes for '" + name + "' by " + session));
+        response.failed(home.loop(),
+                home.metrics().overloaded(share, "definition of " + bytes + " bytes for '" + name + "' by " + session));
         return false;
     }
 
@@ -113,13 +117,13 @@ public final class TopologyWriter {
     boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
         Holder user = host.holder().user(session.principal().id());
         return session instanceof BrokerQueueOwner
-                || !refuse(home.reserve.tryAcquire(user, () -> record.get().length), response);
+                || !refuse(home.reserve().tryAcquire(user, () -> record.get().length), response);
     }
 
     /** Fails the response if there is a refusal, and returns whether it did. */
     private boolean refuse(@Nullable BrokerError refusal, CrossLoopCallback<?> response) {
         if (refusal != null) {
-            response.failed(home.loop, refusal);
+            response.failed(home.loop(), refusal);
         }
         return refusal != null;
     }
@@ -136,7 +140,7 @@ public final class TopologyWriter {
     /** Creates a fanout exchange that the session owns. Fails if the name is in use. */
     public void createTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().exchange(name) != null) {
-            response.failed(home.loop, new BrokerError.InUse(Kind.EXCHANGE, name, host.name()));
+            response.failed(home.loop(), new BrokerError.InUse(Kind.EXCHANGE, name, host.name()));
         } else {
             declareExchange(session, new ExchangeSpec(name, "fanout", false, false, false, Map.of()),
                     Ownership.temporary(session), response);
@@ -149,19 +153,19 @@ public final class TopologyWriter {
                 && found.spec().ownership().connection() == session) {
             publishRemoval(published.get().deleteExchange(name, false));
         }
-        response.done(home.loop, null);
+        response.done(home.loop(), null);
     }
 
     private void declareExchange(QueueOwner session, ExchangeSpec spec, Ownership ownership,
             CrossLoopCallback<@Nullable Void> response) {
         BrokerError invalid = TopologyErrors.check(spec, host.name());
         if (invalid != null) {
-            response.failed(home.loop, invalid);
+            response.failed(home.loop(), invalid);
             return;
         }
         if (published.get().exchange(spec.name()) == null
                 && published.get().clashOf(spec.name()) instanceof String clash) {
-            response.failed(home.loop, TopologyErrors.clash(Kind.EXCHANGE, spec.name(), host.name(), clash));
+            response.failed(home.loop(), TopologyErrors.clash(Kind.EXCHANGE, spec.name(), host.name(), clash));
             return;
         }
         var declared = routingSpec(spec).with(ownership);
@@ -175,7 +179,7 @@ public final class TopologyWriter {
             if (!charge(session, new Named(Kind.EXCHANGE, spec.name()), bytes, spec.name(), response)) {
                 return;
             }
-            home.counters.increment(Counter.EXCHANGES);
+            home.counters().increment(Counter.EXCHANGES);
             host.updateExchangeAccount(spec.name());
             host.topologyListeners().forEach(listener -> listener.onExchangeChanged(spec.name(), true));
             outcome = new RoutingTableUpdateResult.Applied<>(
@@ -210,7 +214,7 @@ public final class TopologyWriter {
         try {
             binding = BindingFactory.compile(effective, host.filters(), session);
         } catch (IllegalArgumentException e) {
-            response.failed(home.loop, new BrokerError.InvalidArgument(
+            response.failed(home.loop(), new BrokerError.InvalidArgument(
                     kind, spec.destination(), host.name(), BindingFilter.SELECTOR, String.valueOf(e.getMessage())));
             return;
         }
@@ -227,7 +231,7 @@ public final class TopologyWriter {
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             if (charge(session, binding, TopologyBudget.bytesOf(binding, published.get()), spec.destination(),
                     response)) {
-                home.counters.increment(Counter.BINDINGS);
+                home.counters().increment(Counter.BINDINGS);
                 publish(applied, record);
                 host.onBound(binding);
                 removeReplacedBy(binding);
@@ -247,7 +251,7 @@ public final class TopologyWriter {
             CrossLoopCallback<?> response) {
         QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
         if (queue != null && queue.queue().isLockedFor(session)) {
-            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
+            response.failed(home.loop(), new BrokerError.Locked(spec.destination(), host.name()));
             return null;
         }
         return queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue());
@@ -309,24 +313,24 @@ public final class TopologyWriter {
                 respond(removal || added != null, response, null);
             }
             case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
-                response.failed(home.loop, TopologyErrors.of(refused.reason(), kind, name, host.name()));
+                response.failed(home.loop(), TopologyErrors.of(refused.reason(), kind, name, host.name()));
         }
     }
 
     /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
     private <T extends @Nullable Object> void respond(boolean durable, CrossLoopCallback<T> response, T result) {
         if (durable) {
-            home.whenDurable(() -> response.done(home.loop, result));
+            home.whenDurable(() -> response.done(home.loop(), result));
         } else {
-            response.done(home.loop, result);
+            response.done(home.loop(), result);
         }
     }
 
     /** Journals the change and publishes the new table; returns whether the change is durable. */
     private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, @Nullable TopologyRecord added) {
         boolean durable = added != null;
-        home.counters.add(Counter.EXCHANGES, -applied.deletedExchanges().size());
-        home.counters.add(Counter.BINDINGS, -applied.removedBindings().size());
+        home.counters().add(Counter.EXCHANGES, -applied.deletedExchanges().size());
+        home.counters().add(Counter.BINDINGS, -applied.removedBindings().size());
         RoutingTable<QueueProxy> before = published.get();
         applied.removedBindings().forEach(budget::release);
         applied.deletedExchanges().forEach(exchange -> budget.release(new Named(Kind.EXCHANGE, exchange.name())));
@@ -398,7 +402,7 @@ public final class TopologyWriter {
             return;
         }
         if (bound != null && published.get().exchange(bound.exchange) == null) {
-            response.failed(home.loop, host.noExchange(bound.exchange));
+            response.failed(home.loop(), host.noExchange(bound.exchange));
             return;
         }
         String name = spec.name();
@@ -408,7 +412,7 @@ public final class TopologyWriter {
             } while (published.get().queue(name) != null);
         }
         if (ReservedQueueNames.kindOf(name) != (spec.kind().isDeclaredByClients() ? QueueKind.CLIENT : spec.kind())) {
-            response.failed(home.loop,
+            response.failed(home.loop(),
                     new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
             return;
         }
@@ -417,13 +421,13 @@ public final class TopologyWriter {
             QueueSpec named = new QueueSpec(
                     name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments(), spec.kind());
             if (published.get().clashOf(named) instanceof String clash) {
-                response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
+                response.failed(home.loop(), TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;
             }
             QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
             QueueOptions effective = options.withArguments(named, stored.arguments(), options.redelivery(), false);
             if (!refuse(host.partition().checkNewQueue(session, stored, ownership, effective, bound), response)) {
-                host.deadLetterQueues.createFor(named);
+                host.deadLetterQueues().createFor(named);
                 create(session, stored, ownership, effective, bound, response);
             }
             return;
@@ -433,18 +437,18 @@ public final class TopologyWriter {
         }
         Queue queue = existing.queue();
         if (queue.isLockedFor(session) || queue.options().exclusive() != options.exclusive()) {
-            response.failed(home.loop, new BrokerError.Locked(name, host.name()));
+            response.failed(home.loop(), new BrokerError.Locked(name, host.name()));
             return;
         }
         BrokerError mismatch = QueueRedeclarationCheck.mismatch(queue.spec(), spec, host.name());
         if (mismatch != null) {
-            response.failed(home.loop, mismatch);
+            response.failed(home.loop(), mismatch);
             return;
         }
         if (bound != null) {
-            bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, Callback.then(
+            bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop(), Callback.then(
                     () -> respondWithExisting(session, spec, ownership, options, bound, existing, response),
-                    error -> response.failed(home.loop, error))));
+                    error -> response.failed(home.loop(), error))));
         } else {
             respondWithExisting(session, spec, ownership, options, null, existing, response);
         }
@@ -454,10 +458,10 @@ public final class TopologyWriter {
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, QueueProxy existing, CrossLoopCallback<QueueStatus> response) {
         Queue queue = existing.queue();
-        existing.run(home.loop, () -> {
+        existing.run(home.loop(), () -> {
             if (queue.isRemoved()) {
                 // The removal reaches the topology's loop before this retry, so the name will be free.
-                queue.loop().send(home.loop, () -> declareQueue(session, spec, ownership, options, bound, response));
+                queue.loop().send(home.loop(), () -> declareQueue(session, spec, ownership, options, bound, response));
             } else {
                 queue.markUsed();
                 QueueStatus status = queue.status();
@@ -478,19 +482,19 @@ public final class TopologyWriter {
         boolean counted = spec.kind() != QueueKind.HISTORY;
         if (counted && !host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
-            home.metrics.limitExceeded(
+            home.metrics().limitExceeded(
                     "queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
                             + " queues, declared by " + session);
-            response.failed(home.loop, new BrokerError.LimitReached("queues", host.name(), host.name(), limit));
+            response.failed(home.loop(), new BrokerError.LimitReached("queues", host.name(), host.name(), limit));
             return;
         }
         UserPrincipal user = session.principal();
         long userLimit = user.usage().queues().limit();
         if (!host.queuesByUser().tryAcquire(user.id(), userLimit)) {
             host.usage().queues().release(1);
-            home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
+            home.metrics().limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
                     + userLimit + " queues for '" + user.name() + "', declared by " + session);
-            response.failed(home.loop, new BrokerError.LimitReached("queues", user.name(), host.name(), userLimit));
+            response.failed(home.loop(), new BrokerError.LimitReached("queues", user.name(), host.name(), userLimit));
             return;
         }
         long bytes = TopologyBudget.bytesOf(spec, options)
@@ -503,10 +507,10 @@ public final class TopologyWriter {
         }
         LoopContext context = owned ? session.context() : nextContext();
         long id = host.newQueueId();
-        CapacityAccount account = host.newAccount(spec, context.loop);
+        CapacityAccount account = host.newAccount(spec, context.loop());
         Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account,
                 holderOf(user.id(), spec)),
-                host.queueHost(context.loop.index()));
+                host.queueHost(context.loop().index()));
         queue.configure(host.settings());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
         TopologyRecord record = null;
@@ -516,7 +520,7 @@ public final class TopologyWriter {
             if (!home.journal().tryAppend(record)) {
                 releaseQuotas(spec, user.id());
                 if (home.journal().state().isFinal()) {
-                    response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
+                    response.failed(home.loop(), new BrokerError.Unavailable(home.journal().state().reason()));
                     return;
                 }
                 host.postpone(() -> declareQueue(session, spec, ownership, options, bound, response));
@@ -525,12 +529,12 @@ public final class TopologyWriter {
         }
         budget.charge(new Named(Kind.QUEUE, spec.name()), session.holder(), TopologyBudget.bytesOf(spec, options));
         publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
-        home.counters.add(Counter.QUEUES, counted ? 1 : 0);
-        proxy.run(home.loop, proxy::open);
+        home.counters().add(Counter.QUEUES, counted ? 1 : 0);
+        proxy.run(home.loop(), proxy::open);
         host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
         host.slowConsumerSettings().added(proxy);
         if (owned) {
-            home.loop.send(session.context().loop, () -> session.addOwnedQueue(proxy));
+            home.loop().send(session.context().loop(), () -> session.addOwnedQueue(proxy));
         }
         if (bound != null) {
             Binding initial = BindingFactory.of(bound.binding(spec.name()));
@@ -561,7 +565,7 @@ public final class TopologyWriter {
 
     /** Publishes a new binding whose memory has been charged. */
     private void publishBinding(RoutingTableUpdateResult.Applied<QueueProxy> applied, Binding binding) {
-        home.counters.increment(Counter.BINDINGS);
+        home.counters().increment(Counter.BINDINGS);
         publish(applied,
                 isDurable(published.get(), binding)
                         ? Bound.of(host.name(), binding.toSpec(), budget.userOf(binding))
@@ -595,10 +599,10 @@ public final class TopologyWriter {
     QueueProxy recreate(RecoveredQueue each) {
         LoopContext context = nextContext();
         QueueOptions options = each.optionsWith(host.filters());
-        CapacityAccount account = host.newAccount(each.spec(), context.loop);
+        CapacityAccount account = host.newAccount(each.spec(), context.loop());
         Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account,
                 holderOf(each.declaredBy(), each.spec())),
-                host.queueHost(context.loop.index()));
+                host.queueHost(context.loop().index()));
         queue.configure(host.settings());
         return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));
     }
@@ -616,12 +620,12 @@ public final class TopologyWriter {
             }
             host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
             if (queue.owner() instanceof QueueOwner owner) {
-                home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
+                home.loop().send(owner.context().loop(), () -> owner.removeOwnedQueue(listed));
             }
             host.ruleApplier().onQueueRemoved(queue.name());
             if (host.isDeadLetterAddress(queue.name())) {
                 // Without its target, a dead letter would be held indefinitely.
-                home.loop.execute(host.deadLetterQueues::createAll);
+                home.loop().execute(host.deadLetterQueues()::createAll);
             }
         }
     }

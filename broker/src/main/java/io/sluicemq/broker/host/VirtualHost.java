@@ -75,13 +75,13 @@ public final class VirtualHost implements RoutingView {
     private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
     private final ClientSessionRegistry clientSessions = new ClientSessionRegistry(this);
     private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
-    final TopologyEvents events = new TopologyEvents(this);
+    private final TopologyEvents events = new TopologyEvents(this);
     /** The consumers of all subscriptions of each topic. */
-    final PerNameCounter topicConsumers = new PerNameCounter();
-    public final HistoryStreams histories = new HistoryStreams(this);
+    private final PerNameCounter topicConsumers = new PerNameCounter();
+    private final HistoryStreams histories = new HistoryStreams(this);
     private final LoopContext home;
     private final LoopQueueHost[] queueHosts;
-    public final TenantDiskAllowance diskAllowance = new TenantDiskAllowance(this::account);
+    private final TenantDiskAllowance diskAllowance = new TenantDiskAllowance(this::account);
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
     private final ConcurrentCounter routeWatchers = new ConcurrentCounter();
@@ -108,7 +108,7 @@ public final class VirtualHost implements RoutingView {
     private final AddressRateLimits addressRates;
     private final PublishRateLimit publishRate;
     private final MulticastRecount recount;
-    final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
+    private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
     private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
     private final SnapshotRef<RoutingRules> rules;
 
@@ -142,21 +142,41 @@ public final class VirtualHost implements RoutingView {
         this.account = new SnapshotRef<@Nullable CapacityAccount>(
                 ownLimits == null
                         ? null
-                        : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop, ownLimits));
-        this.deferredAccount = newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                        : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop(), ownLimits));
+        this.deferredAccount = newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop(),
                 DeferralQueue.totalLimits(ownLimits == null ? AddressLimits.UNLIMITED : ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
         this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
-                (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop, limits));
-        this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop);
+                (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, null, topic, null, home.loop(), limits));
+        this.addressRates = new AddressRateLimits(config.addressSettings(), home.loop());
         this.publishRate = new PublishRateLimit("virtual host '" + name + "'", usage.publishRate());
-        this.recount = new MulticastRecount(this, home.loop);
-        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
+        this.recount = new MulticastRecount(this, home.loop());
+        this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop(), config.addressSettings(), table.get());
         this.topology =
                 new TopologyWriter(this, home, contexts, table, new TopologyBudget(share(Resource.TOPOLOGY_MEMORY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
+    }
+
+    TopologyEvents events() {
+        return events;
+    }
+
+    PerNameCounter topicConsumers() {
+        return topicConsumers;
+    }
+
+    public HistoryStreams histories() {
+        return histories;
+    }
+
+    public TenantDiskAllowance diskAllowance() {
+        return diskAllowance;
+    }
+
+    DeadLetterQueueCreator deadLetterQueues() {
+        return deadLetterQueues;
     }
 
     @Override
@@ -188,7 +208,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Returns this virtual host's share of a part of the heap. May be called from any thread. */
     public Share share(Resource resource) {
-        return home.memory.budget().of(resource).share(holder);
+        return home.memory().budget().of(resource).share(holder);
     }
 
     /** The parent of all holders of resources in this virtual host. */
@@ -257,16 +277,16 @@ public final class VirtualHost implements RoutingView {
     /** May fail with {@link BrokerError.IdentityInUse}. */
     public void acquireClientId(Loop here, String clientId, boolean exclusive,
             CrossLoopCallback<@Nullable Void> response) {
-        here.send(home.loop, () -> response.complete(
-                home.loop,
+        here.send(home.loop(), () -> response.complete(
+                home.loop(),
                 clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
                 null));
     }
 
     public void releaseClientId(Loop here, String clientId, CrossLoopCallback<@Nullable Void> response) {
-        here.send(home.loop, () -> {
+        here.send(home.loop(), () -> {
             clientIds.release(clientId);
-            response.done(home.loop, null);
+            response.done(home.loop(), null);
         });
     }
 
@@ -281,7 +301,7 @@ public final class VirtualHost implements RoutingView {
     public boolean ensureAccount() {
         if (account() == null && table.get().queues().stream().noneMatch(QueueProxy::isRoutable)) {
             account.publish(
-                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop,
+                    newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop(),
                             AddressLimits.UNLIMITED));
         }
         return account() != null;
@@ -306,12 +326,12 @@ public final class VirtualHost implements RoutingView {
         CapacityAccount created = new CapacityAccount(kind, queueKind, address, name, parent, loop, limits);
         created.gate().onRecall(() -> {
             for (LoopContext context : contexts) {
-                loop.send(context.loop, credits[context.loop.index()].recallTask(created));
+                loop.send(context.loop(), credits[context.loop().index()].recallTask(created));
             }
         });
-        created.gate().setListener(contexts[loop.index()].gateListener);
+        created.gate().setListener(contexts[loop.index()].gateListener());
         if (kind.isMulticast()) {
-            created.ring().chargeMemoryTo(home.memory::adjustLater);
+            created.ring().chargeMemoryTo(home.memory()::adjustLater);
         }
         return created;
     }
@@ -338,7 +358,7 @@ public final class VirtualHost implements RoutingView {
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> done = new CompletableFuture<>();
-        home.loop.execute(() -> recount.start(false, () -> done.complete(null)));
+        home.loop().execute(() -> recount.start(false, () -> done.complete(null)));
         return done;
     }
 
@@ -358,12 +378,12 @@ public final class VirtualHost implements RoutingView {
         topologyListeners.forEach(TopologyListener::onRoutesChanged);
         if (routeWatchers.sum() > 0 && !routeUpdateScheduled) {
             routeUpdateScheduled = true;
-            home.loop.atIterationEnd(() -> {
+            home.loop().atIterationEnd(() -> {
                 routeUpdateScheduled = false;
                 for (LoopContext context : contexts) {
-                    home.loop.send(context.loop, () -> credits[context.loop.index()].routesChanged(this));
+                    home.loop().send(context.loop(), () -> credits[context.loop().index()].routesChanged(this));
                 }
-                retryDeadLetters(home.loop);
+                retryDeadLetters(home.loop());
             });
         }
     }
@@ -371,7 +391,7 @@ public final class VirtualHost implements RoutingView {
     private void retryDeadLetters(Loop here) {
         if (routeWatchers.sum() > 0) {
             for (LoopContext context : contexts) {
-                here.send(context.loop, queueHosts[context.loop.index()]::retryDeadLetters);
+                here.send(context.loop(), queueHosts[context.loop().index()]::retryDeadLetters);
             }
         }
     }
@@ -452,7 +472,7 @@ public final class VirtualHost implements RoutingView {
             existing.limits(limits);
         } else if (limits.hasLimit()) {
             CapacityAccount created =
-                    newAccount(CapacityAccount.Kind.EXCHANGE, null, exchange, null, home.loop, limits);
+                    newAccount(CapacityAccount.Kind.EXCHANGE, null, exchange, null, home.loop(), limits);
             exchangeAccounts.publish(exchangeAccounts.get().put(exchange, created));
         }
     }
@@ -495,15 +515,15 @@ public final class VirtualHost implements RoutingView {
         histories.restore(recovered);
         applyRoutingRules();
         if (deadLetterQueues.isAnyMissing()) {
-            home.loop.execute(() -> {
+            home.loop().execute(() -> {
                 deadLetterQueues.createAll();
-                recovered.forEach(queue -> queue.run(home.loop, queue.queue()::start));
+                recovered.forEach(queue -> queue.run(home.loop(), queue.queue()::start));
             });
         } else {
-            recovered.forEach(queue -> queue.home().loop.execute(queue.queue()::start));
+            recovered.forEach(queue -> queue.home().loop().execute(queue.queue()::start));
         }
         if (multicastAccounts().stream().anyMatch(each -> each.limits().isRing())) {
-            home.loop.execute(() -> recount.start(true, () -> {}));
+            home.loop().execute(() -> recount.start(true, () -> {}));
         }
     }
 
@@ -551,15 +571,15 @@ public final class VirtualHost implements RoutingView {
         for (QueueProxy proxy : table.get().queues()) {
             Queue queue = proxy.queue();
             AddressLimits limits = next.limitsOf(queue.spec());
-            proxy.run(home.loop, () -> {
+            proxy.run(home.loop(), () -> {
                 queue.reconfigure(next);
                 queue.limits(limits);
             });
         }
-        retryDeadLetters(home.loop);
+        retryDeadLetters(home.loop());
         Runnable complete = () -> {
             for (LoopContext context : contexts) {
-                home.loop.send(context.loop, () -> applied.get(context.loop.index()).complete(null));
+                home.loop().send(context.loop(), () -> applied.get(context.loop().index()).complete(null));
             }
         };
         if (next.mayLimitMulticastAddresses() && !next.limitsSameAddressesAs(before)) {
@@ -608,7 +628,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Creates what the routing rules and histories need, before any later change. Call once, from any thread. */
     public void applyRoutingRules() {
-        home.loop.execute(() -> {
+        home.loop().execute(() -> {
             ruleApplier.apply();
             histories.apply();
         });
@@ -620,7 +640,7 @@ public final class VirtualHost implements RoutingView {
 
     @Override
     public HistoryRecorder history(LoopContext here) {
-        return queueHosts[here.loop.index()].history;
+        return queueHosts[here.loop().index()].history();
     }
 
     public LoopQueueHost queueHost(int loopIndex) {
@@ -629,7 +649,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Runs {@code task} on the topology's loop, after any postponed changes. */
     public void change(Loop here, Consumer<TopologyWriter> task) {
-        here.send(home.loop, () -> {
+        here.send(home.loop(), () -> {
             if (postponed.isEmpty()) {
                 task.accept(topology);
             } else {
@@ -654,7 +674,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */
     public <T extends @Nullable Object> void respondAfterRemoval(Loop here, CrossLoopCallback<T> response, T result) {
-        here.send(home.loop, () -> response.done(home.loop, result));
+        here.send(home.loop(), () -> response.done(home.loop(), result));
     }
 
     public BrokerError noQueue(String queue) {

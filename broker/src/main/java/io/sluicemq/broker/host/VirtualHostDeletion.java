@@ -27,7 +27,7 @@ public final class VirtualHostDeletion {
     private VirtualHostDeletion(VirtualHost host, List<LoopContext> contexts) {
         this.host = host;
         this.contexts = contexts;
-        this.home = host.home().loop;
+        this.home = host.home().loop();
     }
 
     /**
@@ -57,7 +57,7 @@ public final class VirtualHostDeletion {
                 .thenCompose(
                         _ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
                 .thenCompose(_ -> forEach(() -> contexts,
-                        context -> context.loop.execute(host.queueHost(context.loop.index())::close)))
+                        context -> context.loop().execute(host.queueHost(context.loop().index())::close)))
                 .thenCompose(_ -> awaitDurable());
     }
 
@@ -82,11 +82,11 @@ public final class VirtualHostDeletion {
 
     static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        home.execute(() -> home.send(context.loop, () -> context.whenDurable(() -> {
+        home.execute(() -> home.send(context.loop(), () -> context.whenDurable(() -> {
             if (context.journal().state().isFinal()) {
                 done.completeExceptionally(new IllegalStateException(context.journal().state().reason()));
             } else {
-                context.loop.send(home, () -> done.complete(null));
+                context.loop().send(home, () -> done.complete(null));
             }
         })));
         return done;

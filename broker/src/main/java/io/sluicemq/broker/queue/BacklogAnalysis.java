@@ -53,12 +53,12 @@ public final class BacklogAnalysis {
     BacklogAnalysis(QueueCoordinator queue) {
         this.queue = queue;
         this.now = Counts.of(queue);
-        this.change = queue.trend == null ? now.minus(now) : queue.trend.recentChange(now);
+        this.change = queue.trend() == null ? now.minus(now) : queue.trend().recentChange(now);
     }
 
     /** Returns whether the queue holds messages that consumers are meant to remove, or is a stream that is full. */
     public boolean exists() {
-        if (queue.options().stream() && !queue.account().hasWaiters() && !queue.facade.disk().isLimited()) {
+        if (queue.options().stream() && !queue.account().hasWaiters() && !queue.facade().disk().isLimited()) {
             return false;
         }
         return now.depth() > 0 && !queue.isRemoved() && !queue.options().nonDestructive()
@@ -81,7 +81,8 @@ public final class BacklogAnalysis {
 
     /** @param diskBytes the message bytes that fit into the queue's share of the disk; -1 if there is no limit */
     public BacklogView explain(long diskBytes) {
-        return new BacklogView(queue.account().virtualHost(), queue.name(), queue.ready.size(), queue.unacked.size(),
+        return new BacklogView(queue.account().virtualHost(), queue.name(), queue.ready().size(),
+                queue.unacked().size(),
                 isGrowing(), isIncident(), change.perSecond(change.in()), outRate(),
                 TimeUnit.NANOSECONDS.toMillis(change.nanos()), nextLimit(diskBytes), findCause());
     }
@@ -92,18 +93,18 @@ public final class BacklogAnalysis {
 
     /** The depth of a healthy queue also rises at times, but its messages do not wait for a whole interval. */
     private boolean isGrowing() {
-        return queue.trend != null && queue.trend.isRising(now)
+        return queue.trend() != null && queue.trend().isRising(now)
                 && (now.depth() > outRate() * TrafficSample.INTERVAL_SECONDS
-                        || OldestMessageAge.oldestKnownMillis(queue.ready) < queue.loop().currentTimeMillis()
+                        || OldestMessageAge.oldestKnownMillis(queue.ready()) < queue.loop().currentTimeMillis()
                                 - TimeUnit.SECONDS.toMillis(TrafficSample.INTERVAL_SECONDS));
     }
 
     private boolean isLooping() {
-        return queue.trend != null && queue.trend.isLooping(now);
+        return queue.trend() != null && queue.trend().isLooping(now);
     }
 
     private boolean isStuck() {
-        return queue.ready.size() > 0 && queue.consumers.hasLocal() && change.removed() == 0 && !queue.isPaused()
+        return queue.ready().size() > 0 && queue.consumers().hasLocal() && change.removed() == 0 && !queue.isPaused()
                 && activeConsumers().allMatch(each -> each.nanosWithoutProgress(now.nanos()) >= LONG_STALL_NANOS);
     }
 
@@ -114,7 +115,7 @@ public final class BacklogAnalysis {
     }
 
     private Stream<QueueConsumer> activeConsumers() {
-        return queue.consumers.all().stream().filter(each -> each.isLocal() && queue.consumers.isEligible(each));
+        return queue.consumers().all().stream().filter(each -> each.isLocal() && queue.consumers().isEligible(each));
     }
 
     // ---- causes
@@ -124,9 +125,9 @@ public final class BacklogAnalysis {
             return finding(BacklogCause.RETENTION,
                     "the stream has reached a limit before its retention removes messages, and reading frees nothing",
                     List.of());
-        } else if (queue.consumerOperations.isPausedByOperator()) {
+        } else if (queue.consumerOperations().isPausedByOperator()) {
             return finding(BacklogCause.PAUSED, "an operator has paused the deliveries", List.of());
-        } else if (queue.dequeue.isDeadLetterBacklogFull()) {
+        } else if (queue.dequeue().isDeadLetterBacklogFull()) {
             return finding(BacklogCause.DEAD_LETTERS,
                     "deliveries have stopped until the dead-letter queue accepts messages", List.of());
         } else if (isLooping()) {
@@ -134,10 +135,10 @@ public final class BacklogAnalysis {
                     + " times while " + change.removed() + " left the queue", List.of());
         } else if (queue.isPaused()) {
             return finding(BacklogCause.REDELIVERY_LOOP, "deliveries have stopped because "
-                    + queue.redeliveries.size() + " returned messages wait for their redelivery delay", List.of());
+                    + queue.redeliveries().size() + " returned messages wait for their redelivery delay", List.of());
         } else if (queue.isDispatchLimited()) {
             return finding(BacklogCause.RATE_LIMIT, "max-dispatch-rate allows "
-                    + CountFormat.format(queue.dispatcher.limitingRate(), "message") + " per second", List.of());
+                    + CountFormat.format(queue.dispatcher().limitingRate(), "message") + " per second", List.of());
         }
         List<QueueConsumer> consumers = activeConsumers().toList();
         if (consumers.isEmpty()) {
@@ -153,7 +154,7 @@ public final class BacklogAnalysis {
     }
 
     private @Nullable Finding withoutConsumers() {
-        List<QueueConsumer> links = queue.consumers.all().stream().filter(each -> each.linkRule != null).toList();
+        List<QueueConsumer> links = queue.consumers().all().stream().filter(each -> each.linkRule() != null).toList();
         if (links.stream().anyMatch(each -> !each.client().isShard()) || queue.kind() == QueueKind.LINK) {
             return change.removed() > 0 && !isBehind()
                     ? null
@@ -162,8 +163,9 @@ public final class BacklogAnalysis {
             return change.removed() > 0 && !isBehind()
                     ? null
                     : finding(BacklogCause.OTHER_SHARD, "the messages wait for consumers on other shards", List.of());
-        } else if (queue.unacked.oldest() instanceof QueueEntry held && held.consumer instanceof QueueConsumer holder
-                && queue.unacked.size() > queue.ready.size()) {
+        } else if (queue.unacked().oldest() instanceof QueueEntry held
+                && held.consumer() instanceof QueueConsumer holder
+                && queue.unacked().size() > queue.ready().size()) {
             return finding(BacklogCause.NO_CONSUMER, "no consumer is subscribed, and " + holder.client().label()
                     + " has not acknowledged the oldest delivery", List.of(holder));
         }
@@ -173,15 +175,16 @@ public final class BacklogAnalysis {
 
     /** Applies if every consumer has skipped the first message, and one of them waits for more. */
     private @Nullable Finding unmatchedSelectors(List<QueueConsumer> consumers) {
-        if (queue.ready.size() <= queue.unacked.size() || consumers.stream().noneMatch(BacklogAnalysis::hasCredit)) {
+        if (queue.ready().size() <= queue.unacked().size()
+                || consumers.stream().noneMatch(BacklogAnalysis::hasCredit)) {
             return null;
         }
-        int level = queue.ready.highest();
-        long head = queue.ready.first(level) instanceof QueueEntry entry
-                ? entry.sequence
-                : queue.ready.paged(level).firstSequence();
+        int level = queue.ready().highest();
+        long head = queue.ready().first(level) instanceof QueueEntry entry
+                ? entry.sequence()
+                : queue.ready().paged(level).firstSequence();
         if (!consumers.stream().allMatch(each -> each.filters()
-                && (each.idle || !each.mayMatch || each.cursor().next(level) > head))) {
+                && (each.idle() || !each.mayMatch() || each.cursor().next(level) > head))) {
             return null;
         }
         List<String> conditions = consumers.stream()
@@ -202,7 +205,7 @@ public final class BacklogAnalysis {
         long minNanos = Math.clamp((long) (STALL_FACTOR * usualNanos), BacklogTrend.INTERVAL_NANOS, LONG_STALL_NANOS);
         List<QueueConsumer> stalled = consumers.stream()
                 .filter(each -> each.nanosWithoutProgress(now.nanos()) >= minNanos)
-                .filter(each -> each.unsettled() > 0 || queue.ready.size() > 0)
+                .filter(each -> each.unsettled() > 0 || queue.ready().size() > 0)
                 .sorted(Comparator.comparingInt(each -> -each.unsettled()))
                 .toList();
         if (stalled.isEmpty()) {
@@ -228,15 +231,16 @@ public final class BacklogAnalysis {
             return null;
         }
         Map<String, Integer> sizes = new HashMap<>();
-        QueueEntry entry = queue.ready.first() instanceof QueueEntry head ? head : queue.unacked.oldest();
+        QueueEntry entry = queue.ready().first() instanceof QueueEntry head ? head : queue.unacked().oldest();
         int examined = 0;
-        for (; entry != null && examined < GROUP_SAMPLE_SIZE; entry = entry.next, examined++) {
+        for (; entry != null && examined < GROUP_SAMPLE_SIZE; entry = entry.next(), examined++) {
             if (entry.group() instanceof String group) {
                 sizes.merge(group, 1, Integer::sum);
             }
         }
         for (Map.Entry<String, Integer> each : sizes.entrySet()) {
-            if (2 * each.getValue() > examined && queue.groups.ownerOf(each.getKey()) instanceof QueueConsumer owner) {
+            if (2 * each.getValue() > examined
+                    && queue.groups().ownerOf(each.getKey()) instanceof QueueConsumer owner) {
                 return finding(BacklogCause.BUSY_GROUP, each.getValue() + " of the oldest " + examined
                         + " messages belong to the group " + quote(each.getKey()) + ", which only " + describe(owner)
                         + " receives", List.of(owner));
@@ -256,7 +260,7 @@ public final class BacklogAnalysis {
                     "each consumer takes at most %s at a time, and the broker then waits %.1f ms for it",
                     CountFormat.format(prefetch.getMax(), "message"), 1000 * prefetch.getSum() / outRate()), consumers);
         }
-        return finding(BacklogCause.TOO_FEW_CONSUMERS, queue.consumers.active() instanceof QueueConsumer active
+        return finding(BacklogCause.TOO_FEW_CONSUMERS, queue.consumers().active() instanceof QueueConsumer active
                 ? "only the single active " + describe(active) + " receives messages, so more consumers do not help"
                 : "messages arrive faster than " + CountFormat.format(consumers.size(), "consumer")
                         + " can process them",
@@ -284,16 +288,17 @@ public final class BacklogAnalysis {
         if (growth <= 0 || (change.removed() > 0 && !isBehind())) {
             return null;
         }
-        double byteGrowth = growth * (queue.ready.sizeBytes() + queue.unacked.sizeBytes()) / now.depth();
+        double byteGrowth = growth * (queue.ready().sizeBytes() + queue.unacked().sizeBytes()) / now.depth();
         List<NextLimit> limits = new ArrayList<>();
-        CapacityAccount multicast = queue.ready.first() instanceof QueueEntry head && head.message.charge() != null
-                ? queue.multicastAccountOf(head.message)
-                : null;
+        CapacityAccount multicast =
+                queue.ready().first() instanceof QueueEntry head && head.queuedMessage().charge() != null
+                        ? queue.multicastAccountOf(head.queuedMessage())
+                        : null;
         Stream.of(queue.account(), queue.account().parent(), multicast).filter(Objects::nonNull)
                 .forEach(account -> addLimits(limits, account, growth, byteGrowth));
-        add(limits, "x-max-length", queue.options().maxMessages(), "", queue.ready.size(), growth);
-        add(limits, "x-max-length-bytes", queue.options().maxBodyBytes(), "", queue.pending.bodyBytes(),
-                growth * queue.pending.bodyBytes() / Math.max(1, queue.ready.size()));
+        add(limits, "x-max-length", queue.options().maxMessages(), "", queue.ready().size(), growth);
+        add(limits, "x-max-length-bytes", queue.options().maxBodyBytes(), "", queue.pending().bodyBytes(),
+                growth * queue.pending().bodyBytes() / Math.max(1, queue.ready().size()));
         if (diskBytes >= 0) {
             limits.add(new NextLimit("its share of the disk", (long) (1000.0 * diskBytes / byteGrowth)));
         }
@@ -305,9 +310,9 @@ public final class BacklogAnalysis {
         boolean own = account == queue.account();
         // An account also counts unspent credit, which is still available to messages.
         long bytes = own
-                ? queue.ready.sizeBytes() + queue.unacked.sizeBytes() + queue.scheduled.sizeBytes()
+                ? queue.ready().sizeBytes() + queue.unacked().sizeBytes() + queue.scheduled().sizeBytes()
                 : account.usedBytes();
-        long messages = own ? now.depth() + queue.scheduled.size() : account.usedMessages();
+        long messages = own ? now.depth() + queue.scheduled().size() : account.usedMessages();
         String suffix = (own ? "" : " of " + account.kind().label() + " " + account.name())
                 + " (policy " + limits.policy().name().toLowerCase(Locale.ROOT) + ")";
         if (account.reachedLimit() instanceof String reached) {

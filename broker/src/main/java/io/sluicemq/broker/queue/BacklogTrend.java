@@ -24,8 +24,9 @@ final class BacklogTrend {
     record Counts(long nanos, long in, long removed, long retried, long depth) {
 
         static Counts of(QueueState queue) {
-            return new Counts(queue.loop().nanoTime(), queue.rates.in(), queue.rates.removed(), queue.rates.retried(),
-                    (long) queue.ready.size() + queue.unacked.size());
+            return new Counts(queue.loop().nanoTime(), queue.rates().in(), queue.rates().removed(),
+                    queue.rates().retried(),
+                    (long) queue.ready().size() + queue.unacked().size());
         }
 
         Counts minus(Counts other) {
@@ -60,7 +61,7 @@ final class BacklogTrend {
         middle = last;
         last = now;
         missingSamples = Math.max(0, missingSamples - 1);
-        queue.consumers.all().forEach(each -> each.sampleProgress(now.nanos));
+        queue.consumers().all().forEach(each -> each.sampleProgress(now.nanos));
         return true;
     }
 

@@ -128,9 +128,9 @@ final class MessageLocator {
         this.states = selection.states();
         this.takes = takes;
         this.defers = queue.kind() == QueueKind.DEFERRAL;
-        this.prefix = requireNonNull(queue.messageIdPrefix);
-        this.endSequences = queue.ready.nextSequences();
-        this.endArrivalOrder = queue.scheduled.nextArrivalOrder();
+        this.prefix = requireNonNull(queue.messageIdPrefix());
+        this.endSequences = queue.ready().nextSequences();
+        this.endArrivalOrder = queue.scheduled().nextArrivalOrder();
         this.wanted = selection.ids().isEmpty() ? null : keysOf(selection.ids());
         this.total = wanted != null
                 ? wanted.size()
@@ -156,7 +156,7 @@ final class MessageLocator {
 
     /** The highest priority sorts first. */
     private Key keyOf(int level, long sequence) {
-        return new Key(queue.ready.levels() - 1L - level, sequence);
+        return new Key(queue.ready().levels() - 1L - level, sequence);
     }
 
     String idOf(Candidate each) {
@@ -170,7 +170,7 @@ final class MessageLocator {
     /** Adds a message that has just been located to the search index. */
     void onExamined(Candidate each, Message content) {
         if (each.section == READY) {
-            queue.search.onExamined(searchKeys, content, (int) (endSequences.length - 1 - each.key.major),
+            queue.search().onExamined(searchKeys, content, (int) (endSequences.length - 1 - each.key.major),
                     each.key.minor);
         }
     }
@@ -194,20 +194,20 @@ final class MessageLocator {
     /** Returns the number of a section's messages that may be in a selected state. */
     private long size(int of) {
         return switch (of) {
-            case LEAVING -> defers && states.contains(readyState()) ? queue.facade.gauges().pendingDeadLetters() : 0;
+            case LEAVING -> defers && states.contains(readyState()) ? queue.facade().gauges().pendingDeadLetters() : 0;
             case UNSETTLED -> states.contains(MessageState.UNACKNOWLEDGED)
-                    ? queue.unacked.size()
-                    : states.contains(MessageState.DELAYED) ? queue.redeliveries.size() : 0;
-            case READY -> states.contains(readyState()) ? queue.ready.size() : 0;
-            default -> states.contains(MessageState.SCHEDULED) ? queue.scheduled.size() : 0;
+                    ? queue.unacked().size()
+                    : states.contains(MessageState.DELAYED) ? queue.redeliveries().size() : 0;
+            case READY -> states.contains(readyState()) ? queue.ready().size() : 0;
+            default -> states.contains(MessageState.SCHEDULED) ? queue.scheduled().size() : 0;
         };
     }
 
     /** Starts to load the index block that a candidate may be in, and returns false if there is none. */
     boolean load(Candidate each, StoredIndex.ResultListener listener) {
         int level = (int) (endSequences.length - 1 - each.key.major);
-        if (each.section == READY && queue.ready.isStored(level, each.key.minor)) {
-            queue.ready.paged(level).load(each.key.minor, listener);
+        if (each.section == READY && queue.ready().isStored(level, each.key.minor)) {
+            queue.ready().paged(level).load(each.key.minor, listener);
         } else if (each.section == SCHEDULED && scheduledIndex().isStoredFrom(scheduledKey(each.key))) {
             scheduledIndex().loadFrom(scheduledKey(each.key), listener);
         } else {
@@ -239,11 +239,12 @@ final class MessageLocator {
     private boolean addReady(Collection<Candidate> out, int max) {
         for (int i = 0; i < max && last.major < endSequences.length; i++) {
             int level = (int) (endSequences.length - 1 - last.major);
-            long sequence = queue.ready.firstFrom(level, queue.search.nextCandidate(searchKeys, level, last.minor + 1));
+            long sequence =
+                    queue.ready().firstFrom(level, queue.search().nextCandidate(searchKeys, level, last.minor + 1));
             last = sequence < endSequences[level] ? keyOf(level, sequence) : new Key(last.major + 1, -1);
             if (last.minor >= 0) {
                 out.add(ready(last));
-                if (queue.ready.isStored(level, sequence)) {
+                if (queue.ready().isStored(level, sequence)) {
                     break; // the block tells which of the next numbers are in use
                 }
             }
@@ -257,7 +258,7 @@ final class MessageLocator {
         List<ScheduledMessage> next = scheduledIndex().listFrom(scheduledKey(from), max);
         for (ScheduledMessage each : next) {
             last = keyOf(each);
-            if (each.arrivalOrder < endArrivalOrder) { // a message that is put back gets a new number
+            if (each.arrivalOrder() < endArrivalOrder) { // a message that is put back gets a new number
                 out.add(scheduled(last));
             }
         }
@@ -274,13 +275,13 @@ final class MessageLocator {
         return switch (section) {
             case LEAVING -> leaving();
             case UNSETTLED -> {
-                List<QueueEntry> entries = new ArrayList<>(queue.unacked.size());
-                for (QueueEntry entry = queue.unacked.oldest(); entry != null; entry = entry.next) {
+                List<QueueEntry> entries = new ArrayList<>(queue.unacked().size());
+                for (QueueEntry entry = queue.unacked().oldest(); entry != null; entry = entry.next()) {
                     if (!entry.isScheduled()) {
                         entries.add(entry);
                     }
                 }
-                yield new SortedSection<>(entries.iterator(), each -> keyOf(queue.ready.level(each), each.sequence),
+                yield new SortedSection<>(entries.iterator(), each -> keyOf(queue.ready().level(each), each.sequence()),
                         this::unsettled);
             }
             case READY -> new SortedSection<>(
@@ -294,9 +295,9 @@ final class MessageLocator {
 
     /** Deferred messages expire at once and pass on in order, so the count of moved messages numbers them. */
     private SortedSection<Integer> leaving() {
-        DeadLetterBacklog backlog = queue.dequeue.deadLetterBacklog();
+        DeadLetterBacklog backlog = queue.dequeue().deadLetterBacklog();
         List<DeadLetterBacklog.WaitingDeadLetter> all = backlog.all();
-        long first = Integer.MAX_VALUE + queue.dequeue.removals().getOrDefault(RemovalReason.MOVED, 0L) - all.size();
+        long first = Integer.MAX_VALUE + queue.dequeue().removals().getOrDefault(RemovalReason.MOVED, 0L) - all.size();
         Function<Integer, Key> key = index -> new Key(LEAVING_KEY, first + index);
         return new SortedSection<>(IntStream.range(0, all.size()).iterator(), key, index -> {
             DeadLetterBacklog.WaitingDeadLetter each = all.get(index);
@@ -307,10 +308,10 @@ final class MessageLocator {
     }
 
     private Candidate unsettled(QueueEntry entry) {
-        int level = queue.ready.level(entry);
-        return new Candidate(UNSETTLED, keyOf(level, entry.sequence), () -> {
-            boolean delayed = entry.consumer == null && queue.redeliveries.size() > 0;
-            return queue.unacked.contains(entry)
+        int level = queue.ready().level(entry);
+        return new Candidate(UNSETTLED, keyOf(level, entry.sequence()), () -> {
+            boolean delayed = entry.consumer() == null && queue.redeliveries().size() > 0;
+            return queue.unacked().contains(entry)
                     ? locate(entry, delayed ? MessageState.DELAYED : MessageState.UNACKNOWLEDGED)
                     : null;
         }, content -> takeDelayed(entry, level, content));
@@ -318,15 +319,15 @@ final class MessageLocator {
 
     private @Nullable QueueEntry takeDelayed(QueueEntry entry, int level, Message content) {
         // The requeue may resume a producer, whose message may cause this one to be dispatched.
-        return queue.redeliveries.requeueNow(entry) && locateReady(level, entry.sequence) != null
-                ? takeReady(level, entry.sequence, content)
+        return queue.redeliveries().requeueNow(entry) && locateReady(level, entry.sequence()) != null
+                ? takeReady(level, entry.sequence(), content)
                 : null;
     }
 
     private static Location locate(QueueEntry entry, MessageState state) {
-        return new Location(state, entry.message.hasContent() ? entry.message : null,
-                PagedIndex.position(entry.position), entry.message.sizeBytes(), entry.redelivered,
-                entry.deliveryCount);
+        return new Location(state, entry.queuedMessage().hasContent() ? entry.queuedMessage() : null,
+                PagedIndex.position(entry.position()), entry.queuedMessage().sizeBytes(), entry.redelivered(),
+                entry.deliveryCount());
     }
 
     private Candidate ready(Key key) {
@@ -336,30 +337,30 @@ final class MessageLocator {
     }
 
     private @Nullable Location locateReady(int level, long sequence) {
-        if (!queue.ready.isPaged(level, sequence)) {
-            return queue.ready.find(level, sequence) instanceof QueueEntry entry ? locate(entry, readyState()) : null;
+        if (!queue.ready().isPaged(level, sequence)) {
+            return queue.ready().find(level, sequence) instanceof QueueEntry entry ? locate(entry, readyState()) : null;
         }
-        PagedIndex index = queue.ready.paged(level);
+        PagedIndex index = queue.ready().paged(level);
         long location = index.location(sequence);
-        int failures = queue.journaled.failedDeliveries(
+        int failures = queue.journaled().failedDeliveries(
                 location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : location);
         return new Location(readyState(), index.message(sequence), PagedIndex.position(location),
                 index.bytesToRead(sequence, sequence), failures >= 0, Math.max(0, failures));
     }
 
     private QueueEntry takeReady(int level, long sequence, Message content) {
-        if (queue.ready.find(level, sequence) instanceof QueueEntry resident) {
-            queue.pending.remove(resident);
+        if (queue.ready().find(level, sequence) instanceof QueueEntry resident) {
+            queue.pending().remove(resident);
             return resident;
         }
         // A copy, because the queue charges the message, and a delayed one may be shared with other queues.
-        QueueEntry paged = queue.pager.extract(level, sequence, content.withBodyOf(content));
-        queue.pending.onRemoved(paged);
+        QueueEntry paged = queue.pager().extract(level, sequence, content.withBodyOf(content));
+        queue.pending().onRemoved(paged);
         return paged;
     }
 
     private static Key keyOf(ScheduledMessage each) {
-        return new Key(LEAVING_KEY + each.dueAtMillis(), each.arrivalOrder);
+        return new Key(LEAVING_KEY + each.dueAtMillis(), each.arrivalOrder());
     }
 
     private static ScheduledMessage scheduledKey(Key key) {
@@ -367,18 +368,18 @@ final class MessageLocator {
     }
 
     private ScheduledIndex scheduledIndex() {
-        return requireNonNull(queue.scheduled.index());
+        return requireNonNull(queue.scheduled().index());
     }
 
     private Candidate scheduled(Key key) {
         ScheduledMessage sought = scheduledKey(key);
         return new Candidate(SCHEDULED, key,
                 () -> scheduledIndex().get(sought) instanceof ScheduledMessage each
-                        ? new Location(MessageState.SCHEDULED, each.message, PagedIndex.position(each.location),
+                        ? new Location(MessageState.SCHEDULED, each.message(), PagedIndex.position(each.location()),
                                 each.sizeBytes(), false, 0)
                         : null,
-                content -> queue.scheduled.take(requireNonNull(scheduledIndex().get(sought)), content,
-                        queue.pager.mapper()));
+                content -> queue.scheduled().take(requireNonNull(scheduledIndex().get(sought)), content,
+                        queue.pager().mapper()));
     }
 
     /** A snapshot of a section that has no order, which is sorted over several steps. */

@@ -160,10 +160,10 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     }
 
     private boolean pay(long cost, boolean paid) {
-        if (paid || queue.services.matching().tryCharge(cost + MESSAGE_COST)) {
+        if (paid || queue.services().matching().tryCharge(cost + MESSAGE_COST)) {
             return true;
         }
-        queue.services.matching().defer(cost + MESSAGE_COST, () -> run(true));
+        queue.services().matching().defer(cost + MESSAGE_COST, () -> run(true));
         return false;
     }
 
@@ -176,7 +176,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
         }
         QueueEntry entry = taker == null ? null : candidate.take(message);
         if (entry != null) {
-            queue.dispatcher.handOver(entry, requireNonNull(taker));
+            queue.dispatcher().handOver(entry, requireNonNull(taker));
         } else if (taker != null) {
             message.releaseBody();
             return;
@@ -188,7 +188,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
 
     /** Reads the first candidate, and as many of the following paged ones as the queue's memory allows. */
     private void read() {
-        long maxBytes = queue.pager.scanBytes();
+        long maxBytes = queue.pager().scanBytes();
         long bytes = 0;
         for (Candidate each : batch) {
             if (each.read == null && each.locate() instanceof Location now && now.message() == null) {
@@ -200,7 +200,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
                 reading.add(each);
             }
         }
-        queue.journal.read(
+        queue.journal().read(
                 reading.stream().mapToLong(each -> each.readPosition).toArray(), reading.size(), bytes, this);
     }
 
@@ -225,7 +225,7 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
 
     private void reply(@Nullable BrokerError error) {
         if (taker != null && !matches.isEmpty() && !queue.isRemoved()) {
-            queue.dispatcher.onReadCompleted(); // consumers and gets may have been waiting for these messages
+            queue.dispatcher().onReadCompleted(); // consumers and gets may have been waiting for these messages
         }
         boolean ended = batch.isEmpty() && locator.hasEnded();
         String cursor = last == null ? after : locator.cursorOf(last);

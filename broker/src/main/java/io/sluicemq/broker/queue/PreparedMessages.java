@@ -57,11 +57,11 @@ public final class PreparedMessages {
 
     /** Takes over the records of promised messages; {@code reserved} is as for {@link Queue#enqueue}. */
     public void hold(long branch, List<CommittedMessage> messages, boolean reserved, List<QueueEntry> acknowledged) {
-        List<PreparedSend> sends = messages.stream().map(each -> new PreparedSend(each, queue.durable)).toList();
+        List<PreparedSend> sends = messages.stream().map(each -> new PreparedSend(each, queue.durable())).toList();
         Hold hold = new Hold(sends, acknowledged, reserved, false);
         byBranch.computeIfAbsent(branch, _ -> new ArrayList<>(1)).add(hold);
-        acknowledged.forEach(queue.consumerTimeouts::onSettled);
-        encode(branch, hold, queue.journal::recordXa);
+        acknowledged.forEach(queue.consumerTimeouts()::onSettled);
+        encode(branch, hold, queue.journal()::recordXa);
     }
 
     /**
@@ -78,8 +78,8 @@ public final class PreparedMessages {
         if (holds == null) {
             return 0;
         }
-        if (queue.durable) {
-            queue.journal.recordXa(
+        if (queue.durable()) {
+            queue.journal().recordXa(
                     new XaRecord.Resolved(branch, queue.id(), commit, queue.loop().currentTimeMillis()));
         }
         int count = 0;
@@ -90,15 +90,15 @@ public final class PreparedMessages {
                 holds.addFirst(whole.range(hold.size(), whole.size()));
             } else if (holds.isEmpty()) {
                 byBranch.remove(branch);
-                queue.expiryTimer.restart();
-                if (commit && queue.hasUncountedPrepared) {
-                    queue.hasUncountedPrepared = false;
-                    queue.host.recount();
+                queue.expiryTimer().restart();
+                if (commit && queue.hasUncountedPrepared()) {
+                    queue.setHasUncountedPrepared(false);
+                    queue.host().recount();
                 }
             }
             count += hold.size();
             if (hold.recovered) {
-                hold.acknowledged.forEach(entry -> queue.acks.settleRecovered(entry, commit));
+                hold.acknowledged.forEach(entry -> queue.acks().settleRecovered(entry, commit));
                 queue.onRedeliveriesChanged();
             }
             if (commit) {
@@ -111,12 +111,12 @@ public final class PreparedMessages {
     }
 
     private void discard(Hold hold) {
-        queue.overflow.withdraw(Collections.unmodifiableList(hold.sends));
+        queue.overflow().withdraw(Collections.unmodifiableList(hold.sends));
         for (PreparedSend send : hold.sends) {
             queue.observers().onDiscarded(send.historyId(), "the transaction was rolled back");
-            queue.dequeue.removeFromJournal(send.location, send.share(), true, null);
+            queue.dequeue().removeFromJournal(send.location(), send.share(), true, null);
             if (hold.recovered) {
-                queue.dequeue.releaseAccounts(send.metadata().sizeBytes(), send.charge);
+                queue.dequeue().releaseAccounts(send.metadata().sizeBytes(), send.charge());
             }
         }
     }
@@ -126,13 +126,13 @@ public final class PreparedMessages {
         recovered.byBranch().forEach((branch, hold) -> {
             byBranch.put(branch, new ArrayList<>(List.of(new Hold(hold.sends(), new ArrayList<>(), true, true))));
             hold.sends().forEach(send -> queue.account().addUnreserved(send.metadata().sizeBytes(), 1));
-            queue.overflow.restorePromise(Collections.unmodifiableList(hold.sends()));
+            queue.overflow().restorePromise(Collections.unmodifiableList(hold.sends()));
         });
         Map<Long, Long> branches = recovered.acknowledged();
-        for (int level = 0; level < queue.ready.levels() && !branches.isEmpty(); level++) {
-            for (var each : queue.ready.findRecovered(level, branches::containsKey).entrySet()) {
-                QueueEntry entry = queue.acks.holdRecovered(level, each.getKey(), each.getValue());
-                requireNonNull(byBranch.get(branches.get(entry.position))).getFirst().acknowledged.add(entry);
+        for (int level = 0; level < queue.ready().levels() && !branches.isEmpty(); level++) {
+            for (var each : queue.ready().findRecovered(level, branches::containsKey).entrySet()) {
+                QueueEntry entry = queue.acks().holdRecovered(level, each.getKey(), each.getValue());
+                requireNonNull(byBranch.get(branches.get(entry.position()))).getFirst().acknowledged.add(entry);
             }
         }
     }
@@ -144,7 +144,7 @@ public final class PreparedMessages {
 
     private void encode(long branch, Hold hold, Consumer<? super XaRecord.Held> out) {
         List<XaRecord.Send> sends = hold.sends.stream()
-                .filter(send -> send.location >= 0 && !PagedIndex.isTransient(send.location))
+                .filter(send -> send.location() >= 0 && !PagedIndex.isTransient(send.location()))
                 .map(PreparedSend::toRecord)
                 .toList();
         List<Long> positions =
@@ -161,16 +161,16 @@ public final class PreparedMessages {
     }
 
     void findPositions(LongPredicate candidate, LongConsumer found) {
-        sendsWithRecord().mapToLong(send -> PagedIndex.position(send.location)).filter(candidate).forEach(found);
+        sendsWithRecord().mapToLong(send -> PagedIndex.position(send.location())).filter(candidate).forEach(found);
     }
 
     void move(LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
         sendsWithRecord().forEach(send -> {
-            long from = PagedIndex.position(send.location);
+            long from = PagedIndex.position(send.location());
             long to = relocation.applyAsLong(from);
             if (to >= 0) {
                 moved.onMoved(from, to, send.share());
-                send.location += to - from;
+                send.relocateBy(to - from);
             }
         });
     }
@@ -179,6 +179,6 @@ public final class PreparedMessages {
         return byBranch.values().stream()
                 .flatMap(List::stream)
                 .flatMap(hold -> hold.sends.stream())
-                .filter(send -> send.location >= 0);
+                .filter(send -> send.location() >= 0);
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue;
 
+import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -73,11 +74,11 @@ public final class Queue {
 
     /** Returns the queue that an entry belongs to. May be called on any loop. */
     public static Queue of(QueueEntry entry) {
-        return ((QueueCoordinator) entry.owner()).facade;
+        return ((QueueCoordinator) entry.owner()).facade();
     }
 
     public QueueConsumerOperations consumers() {
-        return parts.consumerOperations;
+        return parts.consumerOperations();
     }
 
     public QueueGauges gauges() {
@@ -86,7 +87,7 @@ public final class Queue {
 
     /** Returns null unless the queue is a stream. */
     public @Nullable StreamMessages stream() {
-        return parts.stream;
+        return parts.stream();
     }
 
     /** Returns an analysis of the current state, which is valid until the queue changes. */
@@ -115,10 +116,10 @@ public final class Queue {
         QueueSettings resolved =
                 new QueueSettings(settings, parts.account().virtualHost(), spec(), definition.options());
         parts.setOptions(resolved.options());
-        parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
-        parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
+        parts.expiryTimer().setAutoDeleteMillis(resolved.autoDeleteMillis());
+        parts.consumerTimeouts().configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
-        parts.dispatcher.setMaxRate(settings.dispatchRateOf(spec()));
+        parts.dispatcher().setMaxRate(settings.dispatchRateOf(spec()));
         parts.observers().onConfigured(settings);
         RateLimiter.Rate rate = settings.publishRateOf(spec());
         if (publishRate() instanceof PublishRateLimit limit) {
@@ -151,28 +152,28 @@ public final class Queue {
 
     /** Returns its {@code max-dispatch-rate} if consumers wait for that, and otherwise 0. May be called on any loop. */
     public long limitingDispatchRate() {
-        return parts.dispatcher.limitingRate();
+        return parts.dispatcher().limitingRate();
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */
     public void reconfigure(AddressSettings settings) {
         parts.loop().assertCurrent();
         long expiresMillis = options().expiresMillis();
-        long autoDeleteMillis = parts.expiryTimer.autoDeleteMillis();
+        long autoDeleteMillis = parts.expiryTimer().autoDeleteMillis();
         configure(settings);
         if (!parts.isRemoved()) {
             if (options().expiresMillis() != expiresMillis
-                    || parts.expiryTimer.autoDeleteMillis() != autoDeleteMillis) {
+                    || parts.expiryTimer().autoDeleteMillis() != autoDeleteMillis) {
                 markUsed();
             }
-            parts.overflow.dropOverflow();
-            parts.overflow.onLengthChanged();
-            parts.expiry.trackPaged();
+            parts.overflow().dropOverflow();
+            parts.overflow().onLengthChanged();
+            parts.expiry().trackPaged();
         }
     }
 
     public @Nullable ConnectionIdentity owner() {
-        return parts.owner;
+        return parts.owner();
     }
 
     /** Returns this queue as a holder of resources, below the user who declared it. May be called on any loop. */
@@ -189,7 +190,7 @@ public final class Queue {
     }
 
     public QueueJournal journal() {
-        return parts.journal;
+        return parts.journal();
     }
 
     public QueueKind kind() {
@@ -207,7 +208,7 @@ public final class Queue {
 
     /** Returns whether the queue is exclusive to another connection. */
     public boolean isLockedFor(ConnectionIdentity client) {
-        return definition.options().exclusive() && parts.owner != client;
+        return definition.options().exclusive() && parts.owner() != client;
     }
 
     @Override
@@ -221,15 +222,15 @@ public final class Queue {
 
     /** Returns whether the queue and its persistent messages survive a restart. */
     public boolean isJournaled() {
-        return parts.durable;
+        return parts.durable();
     }
 
     /** Applies new address limits, also to existing messages and blocked producers. */
     public void limits(AddressLimits limits) {
         parts.loop().assertCurrent();
         if (!parts.isRemoved()) {
-            parts.slowConsumers.limits().configured(limits);
-            parts.overflow.dropOldestFor(0, 0);
+            parts.slowConsumers().limits().configured(limits);
+            parts.overflow().dropOldestFor(0, 0);
             limitMemory(limits);
         }
     }
@@ -249,8 +250,8 @@ public final class Queue {
     public MessageScan scan(
             MessageSelection selection, @Nullable MessageFilter filter, String after, @Nullable QueueConsumer taker,
             int unique) {
-        if (parts.messageIdPrefix == null) {
-            parts.messageIdPrefix = Integer.toUnsignedString(unique, Character.MAX_RADIX);
+        if (parts.messageIdPrefix() == null) {
+            parts.setMessageIdPrefix(Integer.toUnsignedString(unique, Character.MAX_RADIX));
         }
         return new MessageScan(parts, selection, filter, after, taker);
     }
@@ -258,9 +259,9 @@ public final class Queue {
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
     public void slowConsumerSettings(@Nullable SlowConsumerSettings settings, SubscriptionKind kind) {
         parts.loop().assertCurrent();
-        if (!parts.isRemoved() && parts.stream == null) { // a consumer that lags costs a stream nothing
-            parts.slowConsumers.settings(settings, kind);
-            parts.overflow.dropOldestFor(0, 0);
+        if (!parts.isRemoved() && parts.stream() == null) { // a consumer that lags costs a stream nothing
+            parts.slowConsumers().settings(settings, kind);
+            parts.overflow().dropOldestFor(0, 0);
         }
     }
 
@@ -268,7 +269,7 @@ public final class Queue {
     public void checkSlowConsumers() {
         parts.loop().assertCurrent();
         if (!isFrozen()) {
-            parts.slowConsumers.check();
+            parts.slowConsumers().check();
         }
     }
 
@@ -280,14 +281,14 @@ public final class Queue {
     /** Restarts the timers that a freeze has stopped. */
     public void onUnfrozen() {
         markUsed();
-        parts.scheduled.startTimer();
+        parts.scheduled().startTimer();
         onDeadLettersUnblocked();
     }
 
     /** Returns the slow-consumer settings, or null. */
     public @Nullable SlowConsumerSettings slowConsumerSettings() {
         parts.loop().assertCurrent();
-        return parts.slowConsumers.settings();
+        return parts.slowConsumers().settings();
     }
 
     private void limitMemory(AddressLimits limits) {
@@ -299,26 +300,26 @@ public final class Queue {
     public void start() {
         parts.loop().assertCurrent();
         parts.observers().onStarted();
-        parts.dequeue.deadLetterBacklog().start();
+        parts.dequeue().deadLetterBacklog().start();
         if (persistence.isRecoveredAsDeleted()) {
             remove();
             return;
         }
         markUsed();
-        if (parts.lastValues != null) {
-            parts.lastValues.scanRecovered();
+        if (parts.lastValues() != null) {
+            parts.lastValues().scanRecovered();
         } else {
-            parts.pager.startStoringIndex();
+            parts.pager().startStoringIndex();
         }
-        if (parts.stream != null) {
-            parts.stream.start();
+        if (parts.stream() != null) {
+            parts.stream().start();
         }
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
-        parts.overflow.enforceLimits();
-        parts.expiry.trackPaged();
-        parts.scheduled.startTimer();
-        limitMemory(parts.slowConsumers.limits().configured());
+        parts.overflow().enforceLimits();
+        parts.expiry().trackPaged();
+        parts.scheduled().startTimer();
+        limitMemory(parts.slowConsumers().limits().configured());
     }
 
     public boolean isRemoved() {
@@ -327,7 +328,7 @@ public final class Queue {
 
     public QueueStatus status() {
         parts.loop().assertCurrent();
-        return new QueueStatus(parts.name(), parts.ready.size(), parts.consumers.sizeWithoutShards());
+        return new QueueStatus(parts.name(), parts.ready().size(), parts.consumers().sizeWithoutShards());
     }
 
     /** May be called on any loop. */
@@ -342,17 +343,17 @@ public final class Queue {
 
     /** Returns null unless this is the queue of retained messages. May be called on any loop. */
     public @Nullable RetainedTopics retained() {
-        return parts.lastValues == null ? null : parts.lastValues.retained;
+        return parts.lastValues() == null ? null : parts.lastValues().retained();
     }
 
     /** Returns the sequence number of the next message of the lowest priority. */
     public long nextSequence() {
-        return parts.ready.nextSequence(0);
+        return parts.ready().nextSequence(0);
     }
 
     /** Restarts the {@code x-expires} timer. */
     public void markUsed() {
-        parts.expiryTimer.restart();
+        parts.expiryTimer().restart();
     }
 
     /**
@@ -371,46 +372,46 @@ public final class Queue {
             long unsharedChunkBytes = message.chunks() != null && message.holders() == null ? message.bodyBytes() : 0;
             journal().onStored(position >= 0, message.sizeBytes(), share + unsharedChunkBytes);
         }
-        BrokerError rejection = parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
-        return rejection != null ? rejection : parts.expiryTimer.refusal();
+        BrokerError rejection = parts.enqueueHandler().enqueue(message, position, share, reserved, producer);
+        return rejection != null ? rejection : parts.expiryTimer().refusal();
     }
 
     /** Releases a dead-lettered message from the account once it has been enqueued elsewhere or dropped. */
     public void onDeadLettered(Message message) {
-        parts.dequeue.releaseAccounts(message);
+        parts.dequeue().releaseAccounts(message);
     }
 
     /** Runs the listener once on the queue's loop, when the queue is deleted or its last message has left. */
     public void whenEmpty(Runnable listener) {
-        parts.dequeue.whenEmpty(listener);
+        parts.dequeue().whenEmpty(listener);
     }
 
     public void cancelWhenEmpty(Runnable listener) {
-        parts.dequeue.cancelWhenEmpty(listener);
+        parts.dequeue().cancelWhenEmpty(listener);
     }
 
     /** Resumes eviction, expiry and dispatch. */
     public void onDeadLettersUnblocked() {
         parts.loop().assertCurrent();
-        parts.dequeue.deadLetterBacklog().resume();
+        parts.dequeue().deadLetterBacklog().resume();
         if (!parts.isRemoved()) {
-            parts.overflow.dropOverflow();
-            parts.expiry.trackPaged();
-            parts.dispatcher.serveGets();
-            parts.dispatcher.dispatch();
+            parts.overflow().dropOverflow();
+            parts.expiry().trackPaged();
+            parts.dispatcher().serveGets();
+            parts.dispatcher().dispatch();
         }
     }
 
     /** Pages out unacknowledged messages asynchronously, if too many are in memory. */
     public void trimUnacked() {
-        parts.pager.trimUnacked();
+        parts.pager().trimUnacked();
     }
 
     public void onMemoryRecovered() {
         parts.loop().assertCurrent();
         if (!parts.isRemoved()) {
-            parts.dispatcher.readAhead();
-            parts.dispatcher.dispatch();
+            parts.dispatcher().readAhead();
+            parts.dispatcher().dispatch();
         }
     }
 
@@ -418,14 +419,14 @@ public final class Queue {
     public void pageLimits(long maxResidentBytes, long maxResidentMessages) {
         parts.loop().assertCurrent();
         if (!parts.isRemoved()) {
-            parts.pager.setLimits(maxResidentBytes, maxResidentMessages);
-            parts.dispatcher.readAhead();
+            parts.pager().setLimits(maxResidentBytes, maxResidentMessages);
+            parts.dispatcher().readAhead();
         }
     }
 
     public boolean needsPageOut() {
-        return !parts.isRemoved() && (parts.pager.needsPageOut() || parts.scheduled.needsPageOut()
-                || (parts.stream != null && parts.stream.exceedsCacheLimit()));
+        return !parts.isRemoved() && (parts.pager().needsPageOut() || parts.scheduled().needsPageOut()
+                || (parts.stream() != null && parts.stream().exceedsCacheLimit()));
     }
 
     /** Pages out excess messages within the budget; returns whether it finished. */
@@ -434,37 +435,37 @@ public final class Queue {
         if (parts.isRemoved()) {
             return true;
         }
-        if (parts.stream != null) {
-            parts.stream.trimCache();
+        if (parts.stream() != null) {
+            parts.stream().trimCache();
         }
-        boolean all = parts.pager.pageOut(budget) && parts.scheduled.pageOut(budget);
-        parts.expiry.trackPaged();
+        boolean all = parts.pager().pageOut(budget) && parts.scheduled().pageOut(budget);
+        parts.expiry().trackPaged();
         return all;
     }
 
     /** Sets capacity aside for {@link #enqueuePromised} or {@link #withdraw}; returns the error, or null. */
     public @Nullable BrokerError promise(List<CommittedMessage> messages) {
         parts.loop().assertCurrent();
-        if (parts.expiryTimer.autoDeleteMillis() > 0) {
+        if (parts.expiryTimer().autoDeleteMillis() > 0) {
             markUsed();
         }
-        return parts.isRemoved() ? parts.expiryTimer.refusal() : parts.overflow.promise(messages);
+        return parts.isRemoved() ? parts.expiryTimer().refusal() : parts.overflow().promise(messages);
     }
 
     /** Returns whether a commit or a link must obtain a {@link #promise} first. May be called on any loop. */
     public boolean needsPromise() {
-        return options().rejectsOverflow() || parts.expiryTimer.autoDeleteMillis() > 0;
+        return options().rejectsOverflow() || parts.expiryTimer().autoDeleteMillis() > 0;
     }
 
     /** See {@link OverflowPolicyHandler#awaitCapacity}. */
     public void awaitCapacity(int bodyBytes, Runnable waiter) {
-        parts.overflow.awaitCapacity(bodyBytes, waiter);
+        parts.overflow().awaitCapacity(bodyBytes, waiter);
     }
 
     /** Cancels a {@link #promise}. */
     public void withdraw(List<CommittedMessage> messages) {
         parts.loop().assertCurrent();
-        parts.overflow.withdraw(messages);
+        parts.overflow().withdraw(messages);
     }
 
     /** Adds a transaction's messages after a {@link #promise}; {@code reserved} is as for {@link #enqueue}. */
@@ -475,24 +476,24 @@ public final class Queue {
 
     public void enqueueIgnoringLengthLimit(List<CommittedMessage> messages, boolean reserved) {
         for (CommittedMessage each : messages) {
-            long location = each.location(parts.durable);
+            long location = each.location(parts.durable());
             if (location >= 0 || (each.message() instanceof Message message && message.chunks() != null)) {
                 journal().onStored(location >= 0 && !PagedIndex.isTransient(location), each.metadata().sizeBytes(),
-                        location >= 0 ? each.share(parts.durable) : 0);
+                        location >= 0 ? each.share(parts.durable()) : 0);
             }
         }
-        parts.enqueueHandler.enqueuePromised(messages, reserved);
+        parts.enqueueHandler().enqueuePromised(messages, reserved);
     }
 
     /** Drops the oldest messages of a stream as if its size limit were this low, once. May take a while. */
     public void shrinkStream(long maxBytes) {
-        parts.overflow.shrinkStream(maxBytes);
+        parts.overflow().shrinkStream(maxBytes);
     }
 
     /** Drops the ready and scheduled messages and returns their number. */
     public long purge() {
         parts.loop().assertCurrent();
-        parts.redeliveries.requeueAll();
+        parts.redeliveries().requeueAll();
         return parts.purge(false);
     }
 
@@ -507,7 +508,7 @@ public final class Queue {
         if (parts.isRemoved()) {
             return new BrokerError.NotFound(Kind.QUEUE, parts.name(), parts.account().virtualHost());
         }
-        if (ifUnused && parts.consumers.sizeWithoutShards() > 0) {
+        if (ifUnused && parts.consumers().sizeWithoutShards() > 0) {
             return new BrokerError.InUse(Kind.QUEUE, parts.name(), parts.account().virtualHost());
         }
         if (ifEmpty && gauges.ready() + gauges.delayed() + gauges.pendingDeadLetters() > 0) {
@@ -522,39 +523,39 @@ public final class Queue {
     }
 
     public PreparedMessages prepared() {
-        if (parts.prepared == null) {
-            parts.prepared = new PreparedMessages(parts);
+        if (parts.prepared() == null) {
+            parts.setPrepared(new PreparedMessages(parts));
         }
-        return parts.prepared;
+        return requireNonNull(parts.prepared());
     }
 
     public boolean hasBridges() {
-        return parts.bridges != null;
+        return parts.bridges() != null;
     }
 
     public QueueBridges bridges() {
         parts.loop().assertCurrent();
-        if (parts.bridges == null) {
-            parts.bridges = new QueueBridges(parts, parts.dispatcher, () -> parts.supply);
+        if (parts.bridges() == null) {
+            parts.setBridges(new QueueBridges(parts, parts.dispatcher(), () -> parts.supply()));
         }
-        return parts.bridges;
+        return requireNonNull(parts.bridges());
     }
 
     /** Makes the queue a partition, or updates its state. Only the first listener is kept. */
     public void trackSupply(boolean draining, boolean paused, SupplyTracker.Listener listener) {
         parts.loop().assertCurrent();
-        if (parts.supply == null) {
-            parts.supply = new SupplyTracker(parts, listener, parts.scheduled::releaseEarly, () -> {
-                if (parts.bridges != null) {
-                    parts.bridges.onSupplyChanged();
+        if (parts.supply() == null) {
+            parts.setSupply(new SupplyTracker(parts, listener, parts.scheduled()::releaseEarly, () -> {
+                if (parts.bridges() != null) {
+                    parts.bridges().onSupplyChanged();
                 }
-            });
+            }));
         }
-        parts.supply.update(draining, paused);
+        requireNonNull(parts.supply()).update(draining, paused);
     }
 
     /** Returns whether this partition has a consumer of the link, or messages in doubt with it. */
     public boolean transfersOver(String link) {
-        return parts.supply != null && parts.bridges != null && parts.bridges.hasStream(link);
+        return parts.supply() != null && parts.bridges() != null && parts.bridges().hasStream(link);
     }
 }

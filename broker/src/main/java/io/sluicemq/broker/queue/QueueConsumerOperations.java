@@ -46,7 +46,7 @@ public final class QueueConsumerOperations {
 
     /** Selects the topics that a session's queue collects while it has no consumer. */
     public void setOfflineTopics(Predicate<String> topics) {
-        queue.enqueueHandler.offlineTopics = topics;
+        queue.enqueueHandler().setOfflineTopics(topics);
     }
 
     /** Adds a consumer; returns the error, or null on success. */
@@ -55,8 +55,8 @@ public final class QueueConsumerOperations {
         if (queue.isRemoved()) {
             return new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost());
         }
-        boolean shared = queue.consumers.hasLocal() || queue.options().singleActiveConsumer();
-        if (consumer.isLocal() && (queue.consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
+        boolean shared = queue.consumers().hasLocal() || queue.options().singleActiveConsumer();
+        if (consumer.isLocal() && (queue.consumers().hasExclusive() || consumer.spec().exclusive() && shared)) {
             return new BrokerError.ExclusiveUse(queue.name(), queue.account().virtualHost());
         }
         hadConsumers |= consumer.isLocal();
@@ -65,19 +65,19 @@ public final class QueueConsumerOperations {
         }
         if (windowBytes != AddressLimits.NONE && consumer.isLocal() && !consumer.sink().offerWindow(windowBytes)
                 && !consumer.isPresettled()) {
-            consumer.prefetchWindow =
-                    new PrefetchWindow(windowBytes, consumer, queue.loop(), () -> queue.dispatcher.reoffer(consumer));
+            consumer.setPrefetchWindow(new PrefetchWindow(windowBytes, consumer, queue.loop(),
+                    () -> queue.dispatcher().reoffer(consumer)));
         }
-        queue.dispatcher.onConsumerAdded(consumer);
-        queue.consumers.add(consumer);
-        queue.enqueueHandler.awaitsFirstConsumer = false;
+        queue.dispatcher().onConsumerAdded(consumer);
+        queue.consumers().add(consumer);
+        queue.enqueueHandler().setAwaitsFirstConsumer(false);
         setOfflineTopics(_ -> true); // the subscriptions may change from now on
-        queue.slowConsumers.onConsumerAdded(consumer);
+        queue.slowConsumers().onConsumerAdded(consumer);
         count(consumer, 1);
-        if (queue.ready.size() > 0) {
+        if (queue.ready().size() > 0) {
             queue.counters(); // requests a sample, which notices a consumer that never takes a message
         }
-        queue.expiryTimer.stop();
+        queue.expiryTimer().stop();
         return null;
     }
 
@@ -86,34 +86,34 @@ public final class QueueConsumerOperations {
         if (consumer.client().isShard()) {
             return;
         }
-        queue.services.counters().add(Counter.CONSUMERS, delta);
-        QueueSpec spec = queue.facade.spec();
+        queue.services().counters().add(Counter.CONSUMERS, delta);
+        QueueSpec spec = queue.facade().spec();
         if (consumer.isAdmin()) {
             return;
         } else if (spec.routingType() == RoutingType.MULTICAST && delta > 0) {
-            queue.services.topicConsumers().acquire(spec.address());
+            queue.services().topicConsumers().acquire(spec.address());
         } else if (spec.routingType() == RoutingType.MULTICAST) {
-            queue.services.topicConsumers().release(spec.address());
+            queue.services().topicConsumers().release(spec.address());
         }
-        if (queue.services.events().isObserved(queue.account().virtualHost())) {
-            queue.services.events().emit(event(delta > 0 ? Kind.CONSUMER_CREATED : Kind.CONSUMER_CLOSED, consumer));
+        if (queue.services().events().isObserved(queue.account().virtualHost())) {
+            queue.services().events().emit(event(delta > 0 ? Kind.CONSUMER_CREATED : Kind.CONSUMER_CLOSED, consumer));
         }
     }
 
     /** Returns the events that announced the current consumers. */
     public Stream<BrokerEvent> creationEvents() {
-        return queue.consumers.all().stream().filter(each -> !each.isAdmin() && !each.client().isShard())
+        return queue.consumers().all().stream().filter(each -> !each.isAdmin() && !each.client().isShard())
                 .map(each -> event(Kind.CONSUMER_CREATED, each));
     }
 
     private BrokerEvent event(Kind kind, QueueConsumer consumer) {
-        QueueSpec spec = queue.facade.spec();
+        QueueSpec spec = queue.facade().spec();
         Map<Field, Object> fields = EventSource.fieldsOf(spec);
         fields.put(Field.CONNECTION, consumer.client().toString());
         fields.put(Field.CONSUMER_TAG, consumer.spec().tag());
         fields.put(Field.CONSUMER_COUNT, spec.routingType() == RoutingType.MULTICAST
-                ? (int) queue.services.topicConsumers().get(spec.address())
-                : queue.consumers.sizeWithoutShards());
+                ? (int) queue.services().topicConsumers().get(spec.address())
+                : queue.consumers().sizeWithoutShards());
         MessageFilter filter = consumer.spec().filter() == null ? queue.options().filter() : consumer.spec().filter();
         if (filter != null) {
             fields.put(Field.SELECTOR, filter.text());
@@ -125,38 +125,38 @@ public final class QueueConsumerOperations {
     /** Starts dispatch to a new consumer. Separate from {@link #subscribe} so that the response is sent first. */
     public void startDeliveries(QueueConsumer consumer) {
         queue.loop().assertCurrent();
-        queue.dispatcher.reoffer(consumer);
+        queue.dispatcher().reoffer(consumer);
     }
 
     /** Removes a consumer; its deliveries stay unsettled. */
     public void cancel(QueueConsumer consumer) {
         queue.loop().assertCurrent();
-        if (!queue.consumers.remove(consumer)) {
+        if (!queue.consumers().remove(consumer)) {
             consumer.end();
             return;
         }
-        if (consumer != queue.consumers.active() || consumer.unsettled() == 0) {
-            queue.consumers.replaceIfActive(consumer);
+        if (consumer != queue.consumers().active() || consumer.unsettled() == 0) {
+            queue.consumers().replaceIfActive(consumer);
         } else {
             replaceAfterRequeues(consumer);
         }
         end(consumer);
         count(consumer, -1);
-        boolean delete = queue.slowConsumers.onConsumerRemoved(consumer);
-        if (!queue.consumers.hasLocal()) {
-            queue.throttle.release();
+        boolean delete = queue.slowConsumers().onConsumerRemoved(consumer);
+        if (!queue.consumers().hasLocal()) {
+            queue.throttle().release();
         }
         // A freeze closes consumers that will return for their messages.
-        if (delete || !queue.consumers.hasLocal() && consumer.isLocal() && queue.options().autoDelete()
-                && hadConsumers && !(queue.durable && queue.isFrozen())) {
+        if (delete || !queue.consumers().hasLocal() && consumer.isLocal() && queue.options().autoDelete()
+                && hadConsumers && !(queue.durable() && queue.isFrozen())) {
             queue.remove();
             return;
         }
-        if (queue.bridges != null) {
-            queue.bridges.rescan();
+        if (queue.bridges() != null) {
+            queue.bridges().rescan();
         }
-        queue.expiryTimer.restart();
-        queue.dispatcher.dispatch();
+        queue.expiryTimer().restart();
+        queue.dispatcher().dispatch();
     }
 
     /**
@@ -168,9 +168,9 @@ public final class QueueConsumerOperations {
         Loop here = queue.loop();
         Loop client = consumer.clientLoop();
         Runnable replace = () -> {
-            queue.consumers.replaceIfActive(consumer);
+            queue.consumers().replaceIfActive(consumer);
             if (!queue.isRemoved()) {
-                queue.dispatcher.dispatch();
+                queue.dispatcher().dispatch();
             }
         };
         here.execute(() -> consumer.afterDeliveries(
@@ -186,10 +186,10 @@ public final class QueueConsumerOperations {
 
     void end(QueueConsumer consumer) {
         consumer.end();
-        queue.undeliverable.onConsumerEnded(consumer, queue.ready);
-        queue.groups.onConsumerEnded(consumer);
-        queue.dispatcher.onConsumerEnded(consumer);
-        queue.pager.trimUnacked();
+        queue.undeliverable().onConsumerEnded(consumer, queue.ready());
+        queue.groups().onConsumerEnded(consumer);
+        queue.dispatcher().onConsumerEnded(consumer);
+        queue.pager().trimUnacked();
         consumer.returnUnusedCredit(queue.loop());
     }
 
@@ -197,7 +197,7 @@ public final class QueueConsumerOperations {
     public void limit(QueueConsumer consumer, long count) {
         queue.loop().assertCurrent();
         consumer.limit(count);
-        queue.dispatcher.reoffer(consumer);
+        queue.dispatcher().reoffer(consumer);
     }
 
     /**
@@ -206,49 +206,49 @@ public final class QueueConsumerOperations {
      */
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
-        if (queue.bridges != null && consumer.isLocal()) {
-            queue.bridges.demand().onDrain(consumer);
+        if (queue.bridges() != null && consumer.isLocal()) {
+            queue.bridges().demand().onDrain(consumer);
         }
-        if (consumer.prefetchWindow != null) {
-            consumer.prefetchWindow.admitOneMore(); // the client would conclude that the queue is empty
+        if (consumer.prefetchWindow() != null) {
+            consumer.prefetchWindow().admitOneMore(); // the client would conclude that the queue is empty
         }
-        queue.dispatcher.drain(consumer, callback);
+        queue.dispatcher().drain(consumer, callback);
     }
 
     /** Grants shared credit to a consumer. */
     public void grant(QueueConsumer consumer, int messages) {
         queue.loop().assertCurrent();
         consumer.grant(messages);
-        queue.dispatcher.useOrReturnCredit(consumer);
+        queue.dispatcher().useOrReturnCredit(consumer);
     }
 
     /** See {@link ConsumerHandle#grantInAdvance}. */
     public void grantInAdvance(QueueConsumer consumer, int messages) {
         queue.loop().assertCurrent();
         consumer.grantInAdvance(messages);
-        queue.dispatcher.reoffer(consumer);
+        queue.dispatcher().reoffer(consumer);
     }
 
     /** See {@link ConsumerHandle#recallCredit}. */
     public void recallCredit(QueueConsumer consumer) {
         queue.loop().assertCurrent();
         consumer.recallCredit();
-        queue.dispatcher.useOrReturnCredit(consumer);
+        queue.dispatcher().useOrReturnCredit(consumer);
     }
 
     /** Reopens a consumer's window by the bytes written to its socket. */
     public void onWritten(QueueConsumer consumer, long bytes) {
         assert queue.loop().isCurrent();
-        queue.dispatcher.onWritten(consumer, bytes);
-        queue.pager.trimUnacked();
-        queue.slowConsumers.checkIdle(consumer);
+        queue.dispatcher().onWritten(consumer, bytes);
+        queue.pager().trimUnacked();
+        queue.slowConsumers().checkIdle(consumer);
     }
 
     /** Pauses or resumes one consumer. */
     public void pause(QueueConsumer consumer, ConsumerHandle.PauseReason pause) {
         queue.loop().assertCurrent();
         consumer.pause(pause);
-        queue.dispatcher.reoffer(consumer);
+        queue.dispatcher().reoffer(consumer);
     }
 
     /** Pauses or resumes deliveries on an operator's request. Browsers are not affected. */
@@ -259,17 +259,17 @@ public final class QueueConsumerOperations {
     }
 
     void updateDispatchPause() {
-        boolean pause = paused || queue.redeliveries.isFull();
+        boolean pause = paused || queue.redeliveries().isFull();
         if (queue.isRemoved() || dispatchPaused == pause) {
             return;
         }
         dispatchPaused = pause;
         if (pause) {
-            queue.throttle.release(); // paused consumers would never end the throttling
+            queue.throttle().release(); // paused consumers would never end the throttling
         }
-        List<QueueConsumer> affected = queue.consumers.all().stream().filter(each -> !each.browses()).toList();
+        List<QueueConsumer> affected = queue.consumers().all().stream().filter(each -> !each.browses()).toList();
         affected.forEach(consumer -> consumer.queuePaused(pause));
-        affected.forEach(queue.dispatcher::reoffer);
+        affected.forEach(queue.dispatcher()::reoffer);
     }
 
     boolean isDispatchPaused() {
@@ -282,21 +282,21 @@ public final class QueueConsumerOperations {
 
     /** See {@link Dispatcher#unackedAtLimit}. */
     public int unackedAtLimit(ConnectionIdentity client) {
-        return queue.dispatcher.unackedAtLimit(client);
+        return queue.dispatcher().unackedAtLimit(client);
     }
 
     /** Delivers one message to a one-off consumer or runs {@code ifEmpty}; asynchronously after a page-in. */
     public void get(QueueConsumer receiver, Runnable ifEmpty) {
         queue.loop().assertCurrent();
         receiver.end();
-        queue.expiryTimer.restart();
+        queue.expiryTimer().restart();
         if (dispatchPaused && !receiver.isAdmin()) {
             ifEmpty.run();
             return;
         }
-        if (queue.bridges != null && !receiver.isAdmin()) {
-            queue.bridges.demand().onGet(receiver);
+        if (queue.bridges() != null && !receiver.isAdmin()) {
+            queue.bridges().demand().onGet(receiver);
         }
-        queue.dispatcher.get(receiver, ifEmpty);
+        queue.dispatcher().get(receiver, ifEmpty);
     }
 }

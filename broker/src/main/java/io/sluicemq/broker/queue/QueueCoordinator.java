@@ -55,51 +55,45 @@ final class QueueCoordinator extends QueueState {
 
     private static final Logger LOG = LoggerFactory.getLogger(QueueCoordinator.class);
 
-    final Queue facade;
+    private final Queue facade;
 
-    final QueuePager pager = new QueuePager(this);
+    private final QueuePager pager = new QueuePager(this);
 
     /** Null unless the queue is a stream. */
-    final @Nullable StreamMessages stream = options().stream() ? new StreamMessages(this, pager) : null;
+    private final @Nullable StreamMessages stream = options().stream() ? new StreamMessages(this, pager) : null;
 
-    final Dispatcher dispatcher = new Dispatcher(this, pager, stream);
-    final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover(), dispatcher::isSuspended);
-    final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
-    final RedeliveryScheduler redeliveries = acks.redeliveries();
-    final QueueExpiryTimer expiryTimer = new QueueExpiryTimer(this);
-    final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
-    final QueueConsumerOperations consumerOperations = new QueueConsumerOperations(this);
-    final SlowConsumerDetector slowConsumers;
-    final ScheduledDeliveryHandler scheduled;
-    final OverflowPolicyHandler overflow;
-    final EnqueueHandler enqueueHandler;
+    private final Dispatcher dispatcher = new Dispatcher(this, pager, stream);
+    private final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover(), dispatcher::isSuspended);
+    private final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
+    private final RedeliveryScheduler redeliveries = acks.redeliveries();
+    private final QueueExpiryTimer expiryTimer = new QueueExpiryTimer(this);
+    private final ConsumerTimeoutMonitor consumerTimeouts = new ConsumerTimeoutMonitor(this);
+    private final QueueConsumerOperations consumerOperations = new QueueConsumerOperations(this);
+    private final SlowConsumerDetector slowConsumers;
+    private final ScheduledDeliveryHandler scheduled;
+    private final OverflowPolicyHandler overflow;
+    private final EnqueueHandler enqueueHandler;
     /** Null unless this is a last-value queue. */
-    final @Nullable LastValueIndex lastValues;
+    private final @Nullable LastValueIndex lastValues;
 
     /** Null until a bridge to another broker uses the queue. */
-    @Nullable
-    QueueBridges bridges;
+    private @Nullable QueueBridges bridges;
     /** Null unless the queue is a partition on a shard. */
-    @Nullable
-    SupplyTracker supply;
+    private @Nullable SupplyTracker supply;
 
     /** Null until an XA branch uses the queue. */
-    @Nullable
-    PreparedMessages prepared;
+    private @Nullable PreparedMessages prepared;
     /** Whether a {@link StoredMessageScan} has skipped the messages of a prepared branch. */
-    boolean hasUncountedPrepared;
+    private boolean hasUncountedPrepared;
     /** Null until the first {@link MessageScan}. */
-    @Nullable
-    String messageIdPrefix;
+    private @Nullable String messageIdPrefix;
 
     /** Null until the queue first changes. */
-    @Nullable
-    TrafficSeries traffic;
+    private @Nullable TrafficSeries traffic;
     /** Null if the queue was empty at the latest sample and has not changed since. */
-    @Nullable
-    BacklogTrend trend;
+    private @Nullable BacklogTrend trend;
 
-    final QueueHost host;
+    private final QueueHost host;
     private boolean trafficChanged;
 
     QueueCoordinator(Queue facade, QueueDefinition definition, QueueHost host) {
@@ -109,14 +103,134 @@ final class QueueCoordinator extends QueueState {
         this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
         this.lastValues = options().lastValueKey() == null ? null : new LastValueIndex(this, pager, dispatcher);
         this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues, stream);
-        this.scheduled = enqueueHandler.scheduled;
-        this.overflow = enqueueHandler.overflow;
+        this.scheduled = enqueueHandler.scheduled();
+        this.overflow = enqueueHandler.overflow();
         account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
         host.addObservers(this);
     }
 
+    Queue facade() {
+        return facade;
+    }
+
+    QueuePager pager() {
+        return pager;
+    }
+
+    @Nullable
+    StreamMessages stream() {
+        return stream;
+    }
+
+    Dispatcher dispatcher() {
+        return dispatcher;
+    }
+
+    ExpiryScheduler expiry() {
+        return expiry;
+    }
+
+    AckHandler acks() {
+        return acks;
+    }
+
+    RedeliveryScheduler redeliveries() {
+        return redeliveries;
+    }
+
+    QueueExpiryTimer expiryTimer() {
+        return expiryTimer;
+    }
+
+    ConsumerTimeoutMonitor consumerTimeouts() {
+        return consumerTimeouts;
+    }
+
+    QueueConsumerOperations consumerOperations() {
+        return consumerOperations;
+    }
+
+    SlowConsumerDetector slowConsumers() {
+        return slowConsumers;
+    }
+
+    ScheduledDeliveryHandler scheduled() {
+        return scheduled;
+    }
+
+    OverflowPolicyHandler overflow() {
+        return overflow;
+    }
+
+    EnqueueHandler enqueueHandler() {
+        return enqueueHandler;
+    }
+
+    @Nullable
+    LastValueIndex lastValues() {
+        return lastValues;
+    }
+
+    @Nullable
+    QueueBridges bridges() {
+        return bridges;
+    }
+
+    void setBridges(@Nullable QueueBridges bridges) {
+        this.bridges = bridges;
+    }
+
+    @Nullable
+    SupplyTracker supply() {
+        return supply;
+    }
+
+    void setSupply(@Nullable SupplyTracker supply) {
+        this.supply = supply;
+    }
+
+    @Nullable
+    PreparedMessages prepared() {
+        return prepared;
+    }
+
+    void setPrepared(@Nullable PreparedMessages prepared) {
+        this.prepared = prepared;
+    }
+
+    boolean hasUncountedPrepared() {
+        return hasUncountedPrepared;
+    }
+
+    void setHasUncountedPrepared(boolean hasUncountedPrepared) {
+        this.hasUncountedPrepared = hasUncountedPrepared;
+    }
+
+    @Nullable
+    String messageIdPrefix() {
+        return messageIdPrefix;
+    }
+
+    void setMessageIdPrefix(@Nullable String messageIdPrefix) {
+        this.messageIdPrefix = messageIdPrefix;
+    }
+
+    @Nullable
+    TrafficSeries traffic() {
+        return traffic;
+    }
+
+    @Nullable
+    BacklogTrend trend() {
+        return trend;
+    }
+
+    QueueHost host() {
+        return host;
+    }
+
     void setOptions(QueueOptions effective) {
-        options.publish(effective);
+        optionsRef().publish(effective);
         expiry.configure(effective);
         redeliveries.reschedule();
     }
@@ -133,7 +247,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
-        if (!services.events().isObserved(account().virtualHost()) || kind() == QueueKind.DEFERRAL || stream != null) {
+        if (!services().events().isObserved(account().virtualHost()) || kind() == QueueKind.DEFERRAL || stream != null) {
             return;
         }
         Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());
@@ -146,7 +260,7 @@ final class QueueCoordinator extends QueueState {
                 fields.put(Field.MESSAGE_ID, id);
             }
         }
-        services.events().emit(kind, account().virtualHost(), name(), "", fields);
+        services().events().emit(kind, account().virtualHost(), name(), "", fields);
     }
 
     @Override
@@ -195,7 +309,7 @@ final class QueueCoordinator extends QueueState {
         if (!trafficChanged) {
             onTrafficChanged();
         }
-        return services.counters();
+        return services().counters();
     }
 
     private void onTrafficChanged() {
@@ -209,18 +323,18 @@ final class QueueCoordinator extends QueueState {
                 if (trend != null && !trend.sample(this)) {
                     trend = null;
                 }
-                return rates.totalsWith(ready.size(), facade.gauges().unsettled());
+                return rates().totalsWith(ready().size(), facade.gauges().unsettled());
             });
         }
-        if (!removed && kind() != QueueKind.HISTORY) {
-            services.history().onChanged(traffic);
+        if (!removed() && kind() != QueueKind.HISTORY) {
+            services().history().onChanged(traffic);
         }
     }
 
     @Override
     public void onUncommitted(QueueConsumer consumer, int deliveries) {
-        consumer.uncommitted = deliveries;
-        consumer.stalledSeconds = 0;
+        consumer.setUncommitted(deliveries);
+        consumer.setStalledSeconds(0);
         dispatcher.checkUnacknowledgedLimit();
     }
 
@@ -241,7 +355,7 @@ final class QueueCoordinator extends QueueState {
         if (lastValues != null) {
             lastValues.resume();
         }
-        if (removed) {
+        if (removed()) {
             return;
         }
         dispatcher.onReadCompleted();
@@ -256,7 +370,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void onSkipped(ConnectionIdentity client, DeliveryConstraint constraint) {
-        LogEvent.MESSAGE_SKIPPED.log(LOG, services.skipLog(), loop().nanoTime(),
+        LogEvent.MESSAGE_SKIPPED.log(LOG, services().skipLog(), loop().nanoTime(),
                 "Left a message in {} for other consumers: it exceeds {} of connection {}", toString(),
                 constraint.description(), client.toString());
     }
@@ -281,7 +395,7 @@ final class QueueCoordinator extends QueueState {
         consumerTimeouts.onSettled(entry);
         QueueConsumer consumer = entry.assignedConsumer();
         boolean requeued = acks.settle(entry, outcome, completion, committed);
-        if (removed) {
+        if (removed()) {
             return;
         }
         if (requeued && redeliveries.size() > 0) {
@@ -298,7 +412,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void onRedeliveriesChanged() {
-        if (removed) {
+        if (removed()) {
             return;
         }
         consumerOperations.updateDispatchPause();
@@ -333,31 +447,31 @@ final class QueueCoordinator extends QueueState {
     /** Empties the queue at once. The messages release their memory and records in slices. */
     long purge(boolean deleted) {
         long count = scheduled.discard(deleted);
-        services.counters().add(Counter.DELAYED_MESSAGES, -count);
+        services().counters().add(Counter.DELAYED_MESSAGES, -count);
         long bytes = pager.pagedBytes();
         int paged = pager.discard(deleted);
         account().release(loop(), bytes, paged);
-        services.counters().add(Counter.READY_MESSAGES, -paged);
+        services().counters().add(Counter.READY_MESSAGES, -paged);
         count += paged;
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
-        dequeue.countRemoved(reason, count);
-        int resident = ready.resident();
+        dequeue().countRemoved(reason, count);
+        int resident = ready().resident();
         observers().onCleared(reason, count + resident);
-        long residentBytes = ready.sizeBytes(); // nothing is paged any more
-        Supplier<@Nullable QueueEntry> taken = ready.takeResident();
-        services.counters().add(Counter.READY_MESSAGES, -resident);
-        groups.onPurged();
-        pending.onPurged();
-        expiryIndex.onPurged();
-        journaled.onPurged();
-        undeliverable.onPurged();
+        long residentBytes = ready().sizeBytes(); // nothing is paged any more
+        Supplier<@Nullable QueueEntry> taken = ready().takeResident();
+        services().counters().add(Counter.READY_MESSAGES, -resident);
+        groups().onPurged();
+        pending().onPurged();
+        expiryIndex().onPurged();
+        journaled().onPurged();
+        undeliverable().onPurged();
         if (resident > 0) {
             account().release(loop(), residentBytes, resident);
-            journal.discardInSlices(() -> {
+            journal().discardInSlices(() -> {
                 QueueEntry entry = taken.get();
                 if (entry != null) {
                     entry.markCapacityTransferred();
-                    dequeue.remove(entry, reason, deleted, null);
+                    dequeue().remove(entry, reason, deleted, null);
                 }
                 return entry != null;
             });
@@ -369,28 +483,28 @@ final class QueueCoordinator extends QueueState {
     @Override
     public void remove() {
         loop().assertCurrent();
-        if (removed) {
+        if (removed()) {
             return;
         }
         redeliveries.requeueAll();
-        throttle.release();
+        throttle().release();
         slowConsumers.stop(SlowConsumerEvent.EndReason.REMOVED);
         if (traffic != null) {
-            services.history().onRemoved(traffic);
+            services().history().onRemoved(traffic);
         }
         host.onRemoved(facade);
-        removed = true;
+        setRemoved(true);
         account().close();
         purge(true);
-        dequeue.notifyIfEmpty();
+        dequeue().notifyIfEmpty();
         pager.trimUnacked();
         expiry.stop();
-        groups.close();
+        groups().close();
         expiryTimer.stop();
-        for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
+        for (QueueConsumer consumer : new ArrayList<>(consumers().all())) {
             consumer.onQueueDeleted(loop());
-            consumers.remove(consumer);
-            consumers.replaceIfActive(consumer);
+            consumers().remove(consumer);
+            consumers().replaceIfActive(consumer);
             consumerOperations.end(consumer);
             consumerOperations.count(consumer, -1);
             ConsumerTarget sink = consumer.sink();

@@ -36,83 +36,83 @@ public final class QueueGauges {
     }
 
     public int ready() {
-        return queue.ready.size();
+        return queue.ready().size();
     }
 
     /** Returns the size of all ready messages: header, body and {@link Message#OVERHEAD_BYTES} each. */
     public long readyBytes() {
-        return queue.ready.sizeBytes();
+        return queue.ready().sizeBytes();
     }
 
     /** Returns whether the queue may exceed a ring or length limit, because its drops wait for an index block. */
     public boolean dropsAwaitIndex() {
-        return queue.overflow.isLoadingIndex();
+        return queue.overflow().isLoadingIndex();
     }
 
     /** Returns the number of priority levels that have paged messages. */
     public int pagedLevels() {
         int count = 0;
-        for (int level = 0; level < queue.ready.levels(); level++) {
-            count += queue.ready.hasPaged(level) ? 1 : 0;
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            count += queue.ready().hasPaged(level) ? 1 : 0;
         }
         return count;
     }
 
     public int unsettled() {
-        return queue.unacked.size() - queue.redeliveries.size();
+        return queue.unacked().size() - queue.redeliveries().size();
     }
 
     public long unsettledBytes() {
-        return queue.unacked.sizeBytes() - queue.redeliveries.sizeBytes();
+        return queue.unacked().sizeBytes() - queue.redeliveries().sizeBytes();
     }
 
     /** Returns the size of the unacknowledged messages, without the content that is paged out. */
     public long unsettledResidentBytes() {
-        return queue.unacked.residentBytes();
+        return queue.unacked().residentBytes();
     }
 
     /** Returns the number of scheduled messages, including delayed redeliveries. */
     public int delayed() {
-        return queue.scheduled.size() + queue.redeliveries.size();
+        return queue.scheduled().size() + queue.redeliveries().size();
     }
 
     /** Returns the size of the scheduled messages, counted like {@link #readyBytes}. */
     public long delayedBytes() {
-        return queue.scheduled.sizeBytes() + queue.redeliveries.sizeBytes();
+        return queue.scheduled().sizeBytes() + queue.redeliveries().sizeBytes();
     }
 
     /** Returns the number of dead letters that wait for a journal read or behind blocked dead letters. */
     public int deadLetterBacklog() {
-        return queue.dequeue.deadLetterBacklog().size();
+        return queue.dequeue().deadLetterBacklog().size();
     }
 
     /** Returns the {@link #deadLetterBacklog} plus the dead letters that wait for their target. */
     public int pendingDeadLetters() {
-        return deadLetterBacklog() + queue.deadLetters.blockedDeadLetters();
+        return deadLetterBacklog() + queue.deadLetters().blockedDeadLetters();
     }
 
     /** Returns the number of ready messages in memory. */
     public int residentMessages() {
-        return queue.pager.resident();
+        return queue.pager().resident();
     }
 
     public long residentBytes() {
-        return queue.pager.residentBytes();
+        return queue.pager().residentBytes();
     }
 
     /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
     public long memoryBytes() {
-        return residentBytes() + queue.unacked.residentBytes() + queue.scheduled.memoryBytes()
-                + queue.pager.indexBytes() + (queue.stream == null ? 0 : queue.stream.cacheBytes())
-                + (queue.lastValues == null ? 0 : queue.lastValues.sizeBytes());
+        return residentBytes() + queue.unacked().residentBytes() + queue.scheduled().memoryBytes()
+                + queue.pager().indexBytes() + (queue.stream() == null ? 0 : queue.stream().cacheBytes())
+                + (queue.lastValues() == null ? 0 : queue.lastValues().sizeBytes());
     }
 
     /** Returns the size of the presettled deliveries that have not reached their sockets. Visits every consumer. */
     public long presettledBytes() {
         long bytes = 0;
-        for (QueueConsumer consumer : queue.consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
             bytes += !consumer.leavesMessagesCharged()
-                    ? Math.max(0, consumer.unwrittenBytes() - consumer.unsent.chunkedBytes())
+                    ? Math.max(0, consumer.unwrittenBytes() - consumer.unsent().chunkedBytes())
                     : 0;
         }
         return bytes;
@@ -120,13 +120,14 @@ public final class QueueGauges {
 
     public QueueStatistics statistics() {
         queue.loop().assertCurrent();
-        long oldest = OldestMessageAge.oldestKnownMillis(queue.ready);
+        long oldest = OldestMessageAge.oldestKnownMillis(queue.ready());
         return new QueueStatistics(
-                queue.ready.size(), queue.ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
-                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.sizeWithoutShards(),
+                queue.ready().size(), queue.ready().sizeBytes(), unsettled(), unsettledBytes(), delayed(),
+                delayedBytes(),
+                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers().sizeWithoutShards(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
-                queue.consumerOperations.isPausedByOperator(),
-                queue.rates.sample(queue.loop().nanoTime()), queue.rates.enqueued(), queue.dequeue.removals());
+                queue.consumerOperations().isPausedByOperator(),
+                queue.rates().sample(queue.loop().nanoTime()), queue.rates().enqueued(), queue.dequeue().removals());
     }
 
     /**
@@ -137,7 +138,7 @@ public final class QueueGauges {
      */
     public long sampleOldestMillis(int readPeriod, int readOffset) {
         boolean mayRead = Math.floorMod(readOffset + ageSamples++, readPeriod) == 0;
-        long oldest = queue.slowConsumers.ages().sampledMillis(mayRead);
+        long oldest = queue.slowConsumers().ages().sampledMillis(mayRead);
         return oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest);
     }
 
@@ -145,7 +146,7 @@ public final class QueueGauges {
     public long sampleStalledNanos() {
         long now = queue.loop().nanoTime();
         long longest = 0;
-        for (QueueConsumer consumer : queue.consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
             if (consumer.isLocal() && !consumer.isAdmin()) {
                 longest = Math.max(longest, consumer.sampleStalledNanos(now));
             }
@@ -156,17 +157,17 @@ public final class QueueGauges {
     /** Returns statistics for each consumer, in no particular order. */
     public List<ConsumerSample> consumers() {
         queue.loop().assertCurrent();
-        queue.slowConsumers.prepareSampling();
-        return queue.consumers.all().stream().filter(each -> !each.client().isShard()).map(this::sample).toList();
+        queue.slowConsumers().prepareSampling();
+        return queue.consumers().all().stream().filter(each -> !each.client().isShard()).map(this::sample).toList();
     }
 
     private ConsumerSample sample(QueueConsumer consumer) {
         return new ConsumerSample(
                 consumer, consumer.client().toString(), consumer.client().label(), consumer.spec().tag(),
                 consumer.unsettled(), consumer.settledMessages(),
-                queue.stream == null ? null : positionOf(consumer, queue.stream),
-                queue.slowConsumers.currentLag(consumer),
-                queue.slowConsumers.slowMillis(consumer));
+                queue.stream() == null ? null : positionOf(consumer, queue.stream()),
+                queue.slowConsumers().currentLag(consumer),
+                queue.slowConsumers().slowMillis(consumer));
     }
 
     private static StreamView.Position positionOf(QueueConsumer consumer, StreamMessages stream) {
@@ -176,23 +177,24 @@ public final class QueueGauges {
 
     /** Returns null unless the queue is a stream. Visits every consumer. */
     public @Nullable StreamView stream() {
-        if (!(queue.stream instanceof StreamMessages stream)) {
+        if (!(queue.stream() instanceof StreamMessages stream)) {
             return null;
         }
-        Map<String, Long> lags = queue.consumers.all().stream()
+        Map<String, Long> lags = queue.consumers().all().stream()
                 .sorted(Comparator.comparingLong(each -> each.cursor().next(0)))
                 .limit(StreamView.MAX_CONSUMERS)
                 .collect(
                         Collectors.toMap(each -> each.spec().tag(), each -> positionOf(each, stream).lag(), Math::max));
-        return new StreamView(stream.firstOffset(), stream.nextOffset(), queue.dispatcher.missedMessages(), lags);
+        return new StreamView(stream.firstOffset(), stream.nextOffset(), queue.dispatcher().missedMessages(), lags);
     }
 
     public int slowConsumers() {
-        return (int) queue.consumers.all().stream().filter(each -> queue.slowConsumers.slowMillis(each) >= 0).count();
+        return (int) queue.consumers().all().stream().filter(each -> queue.slowConsumers().slowMillis(each) >= 0)
+                .count();
     }
 
     /** Returns null if the queue has never changed. */
     public @Nullable TrafficSeries traffic() {
-        return queue.traffic;
+        return queue.traffic();
     }
 }

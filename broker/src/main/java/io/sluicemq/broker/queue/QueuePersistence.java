@@ -50,21 +50,21 @@ public final class QueuePersistence {
     /** Adds the recovered messages. Call before {@link Queue#start}. */
     public void restore(RecoveredMessages messages) {
         queue.loop().assertCurrent();
-        assert queue.ready.size() == 0 : "a message was enqueued before recovery";
-        queue.enqueueHandler.awaitsFirstConsumer = false;
+        assert queue.ready().size() == 0 : "a message was enqueued before recovery";
+        queue.enqueueHandler().setAwaitsFirstConsumer(false);
         queue.restoreClock(messages.clockOffsetMillis(queue.loop().currentTimeMillis()));
-        queue.journaled.restore(messages);
-        queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
+        queue.journaled().restore(messages);
+        queue.dequeue().deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();
         if (messages.isPaused()) {
-            queue.consumerOperations.pauseDeliveries(true);
+            queue.consumerOperations().pauseDeliveries(true);
         }
-        queue.pager.restoreCharges(messages.takeCharges());
-        for (int level = 0; level < queue.ready.levels(); level++) {
+        queue.pager().restoreCharges(messages.takeCharges());
+        for (int level = 0; level < queue.ready().levels(); level++) {
             PagedIndex index = messages.level(level);
             if (index != null) {
-                queue.pager.restore(level, index, messages.blocks(level));
-                queue.pending.onRecovered(index, messages.expiring(level));
+                queue.pager().restore(level, index, messages.blocks(level));
+                queue.pending().onRecovered(index, messages.expiring(level));
                 queue.account().addUnreserved(index.sizeBytes(), index.size());
 
             }
@@ -72,15 +72,15 @@ public final class QueuePersistence {
         for (ScheduledMessage entry : messages.scheduled()) {
             queue.account().addUnreserved(entry.sizeBytes(), 1);
         }
-        if (queue.stream != null) {
-            queue.stream.restore(messages);
+        if (queue.stream() != null) {
+            queue.stream().restore(messages);
         }
         List<ScheduledMessage> scheduled = new ArrayList<>();
         for (ScheduledMessage entry : messages.scheduled()) {
             // A link finds its in-doubt messages among the ready ones.
-            if (messages.transfers() != null && messages.transfers().at(entry.location) != null) {
-                queue.pager.appendScheduled(entry);
-                queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+            if (messages.transfers() != null && messages.transfers().at(entry.location()) != null) {
+                queue.pager().appendScheduled(entry);
+                queue.pending().onAdded(entry.bodyBytes(), entry.expiresAtMillis());
             } else {
                 scheduled.add(entry);
             }
@@ -88,47 +88,47 @@ public final class QueuePersistence {
         List<IndexBlock> scheduledBlocks = messages.blocks(IndexSection.SCHEDULED);
         scheduledBlocks.forEach(
                 each -> queue.account().addUnreserved(each.totals().sizeBytes(), (int) each.totals().entries()));
-        queue.scheduled.restore(scheduled, scheduledBlocks, messages.nextArrivalOrder());
-        queue.services.counters().add(Counter.INDEX_BLOCKS, messages.retainedBlocks());
-        queue.services.counters().add(Counter.DELAYED_MESSAGES, queue.scheduled.size());
-        queue.counters().add(Counter.READY_MESSAGES, queue.ready.size());
-        queue.journal.onStored(true, queue.account().usedBytes(), messages.shareBytes());
-        queue.rates.countRecovered((long) queue.ready.size() + queue.scheduled.size());
+        queue.scheduled().restore(scheduled, scheduledBlocks, messages.nextArrivalOrder());
+        queue.services().counters().add(Counter.INDEX_BLOCKS, messages.retainedBlocks());
+        queue.services().counters().add(Counter.DELAYED_MESSAGES, queue.scheduled().size());
+        queue.counters().add(Counter.READY_MESSAGES, queue.ready().size());
+        queue.journal().onStored(true, queue.account().usedBytes(), messages.shareBytes());
+        queue.rates().countRecovered((long) queue.ready().size() + queue.scheduled().size());
         if (!messages.holds().byBranch().isEmpty()) {
-            queue.facade.prepared().restore(messages.holds());
+            queue.facade().prepared().restore(messages.holds());
         }
         if (messages.transfers() != null) {
-            queue.facade.bridges().restore(messages.transfers(), queue.pager);
+            queue.facade().bridges().restore(messages.transfers(), queue.pager());
         }
     }
 
     /** Returns the position up to which messages may have been delivered; the caller must journal it. */
     public long takeDeliveredUpTo() {
-        return queue.journaled.takeDeliveredUpTo();
+        return queue.journaled().takeDeliveredUpTo();
     }
 
     /** See {@link JournaledMessages#deadLetterPosition}. */
     public long deadLetterPosition(long position) {
-        return queue.journaled.deadLetterPosition(position);
+        return queue.journaled().deadLetterPosition(position);
     }
 
     /** See {@link JournaledMessages#completeDeadLetter}. */
     public long completeDeadLetter(long position) {
-        return queue.journaled.completeDeadLetter(position);
+        return queue.journaled().completeDeadLetter(position);
     }
 
     /** See {@link DequeueHandler#recordDeadLetter}. */
     public void recordDeadLetter(long position, @Nullable Completion completion) {
-        queue.dequeue.recordDeadLetter(position, completion);
+        queue.dequeue().recordDeadLetter(position, completion);
     }
 
     /** See {@link JournaledMessages#markDeadLetters}. */
     public void recordDeadLetters(Consumer<QueueUpdateRecord> out) {
-        queue.journaled.markDeadLetters(queue.id(), out);
+        queue.journaled().markDeadLetters(queue.id(), out);
     }
 
     public boolean hasJournaledDeadLetters() {
-        return queue.journaled.hasDurableDeadLetters();
+        return queue.journaled().hasDurableDeadLetters();
     }
 
     public boolean needsTombstone() {
@@ -137,7 +137,7 @@ public final class QueuePersistence {
 
     /** Returns the record that deletes the queue but keeps its pending dead letters recoverable. */
     public TopologyRecord tombstone() {
-        QueueSpec spec = queue.facade.spec();
+        QueueSpec spec = queue.facade().spec();
         return new TopologyRecord.QueueDeclared(
                 queue.account().virtualHost(), queue.id(), queue.name(), false, spec.exclusive(), spec.autoDelete(),
                 null, spec.arguments());
@@ -146,25 +146,25 @@ public final class QueuePersistence {
     /** Returns the state to checkpoint; null if the queue has nothing to recover. */
     public @Nullable QueueSnapshot snapshot() {
         queue.loop().assertCurrent();
-        if (!queue.durable || (queue.isRemoved() && !hasJournaledDeadLetters())) {
+        if (!queue.durable() || (queue.isRemoved() && !hasJournaledDeadLetters())) {
             return null;
         }
-        QueueSnapshot snapshot = QueueSnapshot.of(queue.id(), queue.journaled, queue.scheduled.journaled())
-                .withScheduledBlocks(queue.scheduled.index(), queue.scheduled.nextArrivalOrder())
-                .withClock(queue.clock(), queue.pending.hasExpiring());
-        return queue.stream == null ? snapshot : snapshot.withOffsets(queue.stream.nextOffset());
+        QueueSnapshot snapshot = QueueSnapshot.of(queue.id(), queue.journaled(), queue.scheduled().journaled())
+                .withScheduledBlocks(queue.scheduled().index(), queue.scheduled().nextArrivalOrder())
+                .withClock(queue.clock(), queue.pending().hasExpiring());
+        return queue.stream() == null ? snapshot : snapshot.withOffsets(queue.stream().nextOffset());
     }
 
     /** Returns the parts of the index that {@link #findPositions} omits, and whose {@link #move} the caller must complete. */
     public List<StoredIndex> storedIndexes() {
         List<StoredIndex> all = new ArrayList<>(0);
-        for (int level = 0; level < queue.ready.levels(); level++) {
-            if (queue.ready.findPaged(level) instanceof PagedIndex index
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            if (queue.ready().findPaged(level) instanceof PagedIndex index
                     && index.stored() instanceof StoredIndex stored) {
                 all.add(stored);
             }
         }
-        if (queue.scheduled.index() instanceof StoredIndex scheduled) {
+        if (queue.scheduled().index() instanceof StoredIndex scheduled) {
             all.add(scheduled);
         }
         return all;
@@ -173,27 +173,27 @@ public final class QueuePersistence {
     /** Reports the positions of its messages in {@code [lowest, highest]} that {@code candidate} accepts. */
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         queue.loop().assertCurrent();
-        queue.journaled.findPositions(lowest, highest, candidate, found);
-        queue.scheduled.findPositions(lowest, highest, candidate, found);
-        if (queue.prepared != null) {
-            queue.prepared.findPositions(candidate, found);
+        queue.journaled().findPositions(lowest, highest, candidate, found);
+        queue.scheduled().findPositions(lowest, highest, candidate, found);
+        if (queue.prepared() != null) {
+            queue.prepared().findPositions(candidate, found);
         }
     }
 
     /** Updates positions after compaction; {@code relocation} returns a negative value for an unmoved record. */
     public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
         queue.loop().assertCurrent();
-        queue.journaled.move(lowest, highest, relocation, (from, to, share) -> {
-            queue.pager.onMoved(from, to);
-            queue.undeliverable.onMoved(from, to);
+        queue.journaled().move(lowest, highest, relocation, (from, to, share) -> {
+            queue.pager().onMoved(from, to);
+            queue.undeliverable().onMoved(from, to);
             moved.onMoved(from, to, share);
         });
-        queue.scheduled.move(lowest, highest, relocation, (from, to, share) -> {
-            queue.pager.onMoved(from, to); // it has the recovered charges of the messages in index blocks
+        queue.scheduled().move(lowest, highest, relocation, (from, to, share) -> {
+            queue.pager().onMoved(from, to); // it has the recovered charges of the messages in index blocks
             moved.onMoved(from, to, share);
         });
-        if (queue.prepared != null) {
-            queue.prepared.move(relocation, moved);
+        if (queue.prepared() != null) {
+            queue.prepared().move(relocation, moved);
         }
     }
 

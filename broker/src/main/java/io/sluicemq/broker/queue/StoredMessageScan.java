@@ -64,15 +64,15 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     }
 
     void start() {
-        queue.hasUncountedPrepared = queue.hasPrepared();
+        queue.setHasUncountedPrepared(queue.hasPrepared());
         visits.add(() -> visitScheduled(ScheduledMessage.BEFORE_ALL));
         visits.add(this::visitUnacked);
-        for (int i = 0; i < queue.ready.levels(); i++) {
+        for (int i = 0; i < queue.ready().levels(); i++) {
             int level = i;
             visits.add(() -> {
                 lastOrder = 0;
                 lastSequence = -1;
-                visitReady(level, 0, queue.ready.nextSequence(level));
+                visitReady(level, 0, queue.ready().nextSequence(level));
             });
         }
         visits.add(this::visitUnacked);
@@ -91,7 +91,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
                 i++) {
             visits.remove().run();
         }
-        queue.pager.trim();
+        queue.pager().trim();
         if (reads.isEmpty() && load != null) {
             load.accept(loaded -> {
                 if (loaded) {
@@ -103,7 +103,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
         } else if (reads.isEmpty()) {
             queue.loop().execute(this::runBatch);
         } else {
-            queue.journal.read(reads.stream().mapToLong(Read::position).toArray(), reads.size(), batchBytes, this);
+            queue.journal().read(reads.stream().mapToLong(Read::position).toArray(), reads.size(), batchBytes, this);
         }
     }
 
@@ -115,15 +115,15 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     }
 
     private void visitUnacked() {
-        List<QueueEntry> entries = new ArrayList<>(queue.unacked.size());
-        for (QueueEntry entry = queue.unacked.oldest(); entry != null; entry = entry.next) {
+        List<QueueEntry> entries = new ArrayList<>(queue.unacked().size());
+        for (QueueEntry entry = queue.unacked().oldest(); entry != null; entry = entry.next()) {
             entries.add(entry);
         }
         visitEach(entries.iterator(), entry -> visit(entry, null));
     }
 
     private void visitReady(int level, long from, long end) {
-        long sequence = queue.ready.firstFrom(level, from);
+        long sequence = queue.ready().firstFrom(level, from);
         if (sequence < end) {
             visits.addFirst(() -> visitReady(level, sequence + 1, end));
             visit(level, sequence, null);
@@ -133,13 +133,13 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     }
 
     private void visitScheduled(ScheduledMessage from) {
-        if (!(queue.scheduled.index() instanceof ScheduledIndex index)) {
+        if (!(queue.scheduled().index() instanceof ScheduledIndex index)) {
             return;
         }
         List<ScheduledMessage> next = index.listFrom(from, BATCH);
         if (!next.isEmpty()) {
             visits.addFirst(() -> visitScheduled(
-                    ScheduledMessage.key(next.getLast().dueAtMillis(), next.getLast().arrivalOrder + 1)));
+                    ScheduledMessage.key(next.getLast().dueAtMillis(), next.getLast().arrivalOrder() + 1)));
             visitEach(next.iterator(), entry -> visit(entry, null));
         } else if (index.isStoredFrom(from)) {
             visits.addFirst(() -> visitScheduled(from));
@@ -148,7 +148,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     }
 
     private void visit(ScheduledMessage key, @Nullable Message read) {
-        ScheduledIndex index = requireNonNull(queue.scheduled.index());
+        ScheduledIndex index = requireNonNull(queue.scheduled().index());
         ScheduledMessage entry = index.get(key);
         if (entry == null) {
             if (index.isStoredFrom(key)) {
@@ -157,55 +157,56 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             }
             return;
         }
-        if (entry.message instanceof Message resident) {
-            entry.charge = charge(resident, entry.charge, true);
-            entry.message = withCharge(resident, entry.charge);
+        if (entry.message() instanceof Message resident) {
+            entry.setCharge(charge(resident, entry.charge(), true));
+            entry.setMessage(withCharge(resident, entry.charge()));
         } else if (read != null) {
-            entry.charge = charge(read, entry.charge, false);
+            entry.setCharge(charge(read, entry.charge(), false));
         } else {
-            read(entry.location, entry.sizeBytes(), entry.charge, message -> visit(entry, message));
+            read(entry.location(), entry.sizeBytes(), entry.charge(), message -> visit(entry, message));
         }
     }
 
     private void visit(QueueEntry unacked, @Nullable Message read) {
-        if (!queue.unacked.contains(unacked)) {
+        if (!queue.unacked().contains(unacked)) {
             return;
         }
-        Message message = unacked.message;
+        Message message = unacked.queuedMessage();
         if (message.hasContent() || read != null) {
             Message content = message.hasContent() ? message : requireNonNull(read);
-            unacked.message = withCharge(message, charge(content, message.charge(), message.hasContent()));
+            unacked.setMessage(withCharge(message, charge(content, message.charge(), message.hasContent())));
         } else if (unacked.hasRecord()) {
-            read(unacked.position, message.sizeBytes(), message.charge(), content -> visit(unacked, content));
+            read(unacked.position(), message.sizeBytes(), message.charge(), content -> visit(unacked, content));
         }
     }
 
     private void visit(int level, long sequence, @Nullable Message read) {
-        if (queue.ready.find(level, sequence) instanceof QueueEntry entry) {
-            entry.message = withCharge(entry.message, charge(entry.message, entry.message.charge(), true));
-            addToRing(entry.message, entry.message.charge(), level, sequence, entry.position);
+        if (queue.ready().find(level, sequence) instanceof QueueEntry entry) {
+            entry.setMessage(withCharge(entry.queuedMessage(),
+                    charge(entry.queuedMessage(), entry.queuedMessage().charge(), true)));
+            addToRing(entry.queuedMessage(), entry.queuedMessage().charge(), level, sequence, entry.position());
             return;
         }
-        if (!queue.ready.isPaged(level, sequence)) {
-            if (queue.ready.isStored(level, sequence)) {
-                PagedIndex stored = queue.ready.paged(level);
+        if (!queue.ready().isPaged(level, sequence)) {
+            if (queue.ready().isStored(level, sequence)) {
+                PagedIndex stored = queue.ready().paged(level);
                 visits.addFirst(() -> visit(level, sequence, read));
                 load = listener -> stored.load(sequence, listener);
             }
             return;
         }
-        PagedIndex index = queue.ready.paged(level);
+        PagedIndex index = queue.ready().paged(level);
         long position = PagedIndex.position(index.location(sequence));
         if (index.message(sequence) instanceof Message pinned) {
             Message charged = withCharge(pinned, charge(pinned, pinned.charge(), true));
             index.replaceMessage(sequence, charged);
             addToRing(charged, charged.charge(), level, sequence, position);
         } else if (read != null) {
-            MessageCapacityCharge charge = charge(read, queue.pager.chargeAt(position), false);
-            queue.pager.replaceCharge(position, charge);
+            MessageCapacityCharge charge = charge(read, queue.pager().chargeAt(position), false);
+            queue.pager().replaceCharge(position, charge);
             addToRing(read, charge, level, sequence, position);
         } else {
-            read(position, index.bytesToRead(sequence, sequence), queue.pager.chargeAt(position),
+            read(position, index.bytesToRead(sequence, sequence), queue.pager().chargeAt(position),
                     message -> visit(level, sequence, message));
         }
     }
@@ -225,7 +226,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
                         && usage.account() == account)) {
             charge = Charges.add(current, charges.charge(content, account, queue));
         }
-        return resident ? queue.pager.topics().chargeResident(content, charge, account) : charge;
+        return resident ? queue.pager().topics().chargeResident(content, charge, account) : charge;
     }
 
     private void addToRing(
@@ -237,7 +238,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             lastOrder = order;
             lastSequence = sequence;
         }
-        queue.pager.topics().addToRing(charge, level, sequence, order, true);
+        queue.pager().topics().addToRing(charge, level, sequence, order, true);
     }
 
     private void read(

@@ -25,11 +25,11 @@ import java.util.stream.Stream;
 final class OrphanCollector implements JournalReplayVisitor {
 
     /** The queues that messages refer to, except those whose deletion was seen. */
-    final Set<Long> queueIds = new TreeSet<>();
+    private final Set<Long> queueIds = new TreeSet<>();
     /** Compaction copies that neither a checkpoint nor the original record publishes, by original position. */
-    final Map<Long, CommitRecord.Publish> copies = new TreeMap<>();
+    private final Map<Long, CommitRecord.Publish> copies = new TreeMap<>();
     /** Transactional messages whose commit, if there was one, is lost; by position. */
-    final Map<Long, CommitRecord.Publish> inDoubt = new TreeMap<>();
+    private final Map<Long, CommitRecord.Publish> inDoubt = new TreeMap<>();
 
     private final Set<Long> deletedQueues = new HashSet<>();
     /** The positions that each XA branch sends. They are in doubt until a record states what became of it. */
@@ -42,6 +42,18 @@ final class OrphanCollector implements JournalReplayVisitor {
     OrphanCollector(JournalSalvage salvage, JournalReplayer replayer) {
         this.salvage = salvage;
         this.replayer = replayer;
+    }
+
+    Set<Long> queueIds() {
+        return queueIds;
+    }
+
+    Map<Long, CommitRecord.Publish> copies() {
+        return copies;
+    }
+
+    Map<Long, CommitRecord.Publish> inDoubt() {
+        return inDoubt;
     }
 
     @Override

@@ -79,17 +79,17 @@ public final class RepairPlan {
         String host = virtualHost == null ? defaultHost : virtualHost;
         long[] transactionQueue = {orphans.highestQueueId() + 1};
         for (RecoveredQueue queue : replayer.queues()) {
-            if (orphans.queueIds.remove(queue.id()) && !orphans.copies.isEmpty()) {
+            if (orphans.queueIds().remove(queue.id()) && !orphans.copies().isEmpty()) {
                 // The declaration must precede the copies.
                 declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(), queue.ownership());
             }
         }
-        orphans.queueIds.forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
-        List<CommitRecord.Publish> publishes = new ArrayList<>(orphans.copies.values());
-        if (!orphans.inDoubt.isEmpty()) {
+        orphans.queueIds().forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
+        List<CommitRecord.Publish> publishes = new ArrayList<>(orphans.copies().values());
+        if (!orphans.inDoubt().isEmpty()) {
             declareNew(host, transactionQueue[0], "transactions-", "their transaction may or may not have committed");
         }
-        for (CommitRecord.Publish each : orphans.inDoubt.values()) {
+        for (CommitRecord.Publish each : orphans.inDoubt().values()) {
             publishes.add(redirect(each, transactionQueue));
         }
         commit(publishes, new QueueUpdateRecord());

@@ -27,12 +27,12 @@ final class CascadingTopologyRemoval<Q> {
     private final List<Binding> removedBindings = new ArrayList<>();
 
     CascadingTopologyRemoval(RoutingTable<Q> table) {
-        this.exchanges = table.exchanges;
-        this.queues = table.queues;
-        this.toQueues = table.toQueues;
-        this.toExchanges = table.toExchanges;
-        this.queuesStamp = table.queuesStamp;
-        this.addresses = table.addresses;
+        this.exchanges = table.exchangeMap();
+        this.queues = table.queueMap();
+        this.toQueues = table.toQueues();
+        this.toExchanges = table.toExchanges();
+        this.queuesStamp = table.queuesStamp();
+        this.addresses = table.addressIndex();
     }
 
     RoutingTableUpdateResult<Q> removeBinding(Binding binding) {

@@ -47,7 +47,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         List<RouteStep<Q>> found = new ArrayList<>();
         MessageRouter<Q> router = new MessageRouter<>();
         router.steps = found;
-        router.targets.trace = new ArrayList<>();
+        router.targets.setTrace(new ArrayList<>());
         router.ignoresFilters = ignoresFilters;
         try {
             if (table.exchange(message.exchange()) instanceof Exchange<Q> exchange) {
@@ -68,9 +68,9 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             }
             targets.anycast().forEach(address -> address.anycastQueues().forEach(queues::add));
             steps.add(new RouteStep<>(
-                    path.isEmpty() ? null : path.getLast(), exchange, key, requireNonNull(targets.trace), queues));
+                    path.isEmpty() ? null : path.getLast(), exchange, key, requireNonNull(targets.trace()), queues));
             targets.clearTargets();
-            targets.trace = new ArrayList<>();
+            targets.setTrace(new ArrayList<>());
         }
     }
 
@@ -110,9 +110,9 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         Message routed = content.message();
         message = routed;
         properties = content;
-        targets.properties = useIndex ? content : null;
-        targets.publishAddress = steps == null ? routed.address() : null;
-        targets.admitsLateSubscribers = routed.scope() == AddressScope.RETAINED;
+        targets.setProperties(useIndex ? content : null);
+        targets.setPublishAddress(steps == null ? routed.address() : null);
+        targets.setAdmitsLateSubscribers(routed.scope() == AddressScope.RETAINED);
         diverted = false;
         filtered = false;
         missingTarget = null;
@@ -128,7 +128,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 routeWithDiverts(table, rules.diverts(), exchange, otherKeys);
             }
         } finally {
-            filtered |= targets.usedIndex;
+            filtered |= targets.usedIndex();
             message = null;
             properties = null;
             decoded = null;

@@ -24,7 +24,7 @@ public final class NearestBinding {
             return Optional.empty();
         }
         Stream<Binding> all = source.isDefault()
-                ? table.queues.toJavaStream().map(queue -> Binding.toQueue("", queue._1(), queue._1()))
+                ? table.queueMap().toJavaStream().map(queue -> Binding.toQueue("", queue._1(), queue._1()))
                 : source.bindingSet().toJavaStream();
         if (source.type() == ExchangeType.HEADERS) {
             return all.min(Comparator.comparingLong((Binding each) -> mismatches(each, headers))

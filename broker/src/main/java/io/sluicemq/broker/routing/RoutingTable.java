@@ -45,17 +45,17 @@ public final class RoutingTable<Q> {
     private static final Set<String> PREDECLARED_NAMES =
             Set.copyOf(PREDECLARED.stream().map(ExchangeSpec::name).toList());
 
-    final HashMap<String, Exchange<Q>> exchanges;
-    final HashMap<String, Q> queues;
+    private final HashMap<String, Exchange<Q>> exchanges;
+    private final HashMap<String, Q> queues;
 
     /** Incoming bindings by queue name. */
-    final HashMap<String, HashSet<Binding>> toQueues;
+    private final HashMap<String, HashSet<Binding>> toQueues;
 
     /** Incoming bindings by exchange name. */
-    final HashMap<String, HashSet<Binding>> toExchanges;
+    private final HashMap<String, HashSet<Binding>> toExchanges;
     /** Replaced whenever {@link #queues} is. */
-    final Object queuesStamp;
-    final AddressIndex<Q> addresses;
+    private final Object queuesStamp;
+    private final AddressIndex<Q> addresses;
 
     private final Object version = new Object();
     private final Lazy<List<Q>> queuesByName = Lazy.of(this::sortQueues);
@@ -73,6 +73,30 @@ public final class RoutingTable<Q> {
         this.toQueues = toQueues;
         this.toExchanges = toExchanges;
         this.queuesStamp = queuesStamp;
+    }
+
+    HashMap<String, Q> queueMap() {
+        return queues;
+    }
+
+    HashMap<String, Exchange<Q>> exchangeMap() {
+        return exchanges;
+    }
+
+    HashMap<String, HashSet<Binding>> toQueues() {
+        return toQueues;
+    }
+
+    HashMap<String, HashSet<Binding>> toExchanges() {
+        return toExchanges;
+    }
+
+    Object queuesStamp() {
+        return queuesStamp;
+    }
+
+    AddressIndex<Q> addressIndex() {
+        return addresses;
     }
 
     private static ExchangeSpec eventExchange(String name) {
@@ -177,10 +201,10 @@ public final class RoutingTable<Q> {
     /** Adds the {@link #subscriptionsOf} a topic to the targets of a message. */
     void routeToSubscriptions(String topic, TargetQueueSet<Q> out) {
         TargetQueueSet<Q> found = new TargetQueueSet<>();
-        found.properties = out.properties;
+        found.setProperties(out.properties());
         out.arriveBy(topic);
         subscriptionsOf(topic, found).forEach(out::add);
-        out.usedIndex |= found.usedIndex;
+        out.setUsedIndex(out.usedIndex() || found.usedIndex());
     }
 
     private List<Q> subscriptionsOf(String topic, TargetQueueSet<Q> found) {
@@ -300,8 +324,8 @@ public final class RoutingTable<Q> {
         visited.add(exchange);
         for (int i = 0; i < visited.size(); i++) {
             Exchange<Q> at = visited.get(i);
-            if (out.trace != null) {
-                out.trace.add(at.name());
+            if (out.trace() != null) {
+                out.trace().add(at.name());
             }
             if (at.spec().type() == ExchangeType.DELAYED) {
                 out.markDelayed();

@@ -31,22 +31,20 @@ public final class TargetQueueSet<Q> {
     private long selectorWork;
 
     /** The message, if the queues whose selectors cannot match it may be omitted; otherwise null. */
-    @Nullable
-    MessageProperties properties;
+    private @Nullable MessageProperties properties;
 
     /** Whether queues may have been omitted, so that the result applies to this message only. */
-    boolean usedIndex;
+    private boolean usedIndex;
     private boolean delayed;
     private final DistinctList<Q> queues = new DistinctList<>();
     private Map<Q, List<BindingFilter>> filters = Map.of();
     private Map<String, Address<Q>> anycast = Map.of();
 
     /** The address that the producer named; null if arrival addresses are not recorded. */
-    @Nullable
-    String publishAddress;
+    private @Nullable String publishAddress;
 
     /** Whether subscribers of the {@link #publishAddress} may join the route afterwards. */
-    boolean admitsLateSubscribers;
+    private boolean admitsLateSubscribers;
 
     /** The address whose queues are being added; null for the {@link #publishAddress}. */
     private @Nullable String currentAddress;
@@ -55,8 +53,7 @@ public final class TargetQueueSet<Q> {
     private Map<Q, String> arrivals = Map.of();
 
     /** Receives the names of the visited exchanges; null unless the route is traced. */
-    @Nullable
-    List<String> trace;
+    private @Nullable List<String> trace;
 
     // Scratch state, empty between routing calls.
 
@@ -80,6 +77,40 @@ public final class TargetQueueSet<Q> {
     /** @param maxWork the work allowed between calls to {@link #clear}, in bytes examined */
     public TargetQueueSet(long maxWork) {
         this.maxWork = maxWork;
+    }
+
+    @Nullable
+    MessageProperties properties() {
+        return properties;
+    }
+
+    void setProperties(@Nullable MessageProperties properties) {
+        this.properties = properties;
+    }
+
+    boolean usedIndex() {
+        return usedIndex;
+    }
+
+    void setUsedIndex(boolean usedIndex) {
+        this.usedIndex = usedIndex;
+    }
+
+    void setPublishAddress(@Nullable String publishAddress) {
+        this.publishAddress = publishAddress;
+    }
+
+    void setAdmitsLateSubscribers(boolean admitsLateSubscribers) {
+        this.admitsLateSubscribers = admitsLateSubscribers;
+    }
+
+    @Nullable
+    List<String> trace() {
+        return trace;
+    }
+
+    void setTrace(@Nullable List<String> trace) {
+        this.trace = trace;
     }
 
     /** Counts matching work, and throws {@link MatchingLimitException} above the limit. */

@@ -42,7 +42,7 @@ record TopicBindingIndex<Q>(TopicTrieNode<Q> root) implements BindingIndex<Q> {
     private TopicBindingIndex<Q> updated(Binding binding, UnaryOperator<BindingTargets<Q>> change) {
         List<String> pattern = patternOf(binding.routingKey());
         List<TopicTrieNode<Q>> path = path(pattern);
-        TopicTrieNode<Q> child = path.getLast().withTargets(change.apply(path.getLast().targets));
+        TopicTrieNode<Q> child = path.getLast().withTargets(change.apply(path.getLast().targets()));
         for (int i = pattern.size() - 1; i >= 0; i--) {
             child = path.get(i).withStep(pattern.get(i), child);
         }

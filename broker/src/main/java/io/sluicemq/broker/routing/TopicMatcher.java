@@ -66,7 +66,7 @@ final class TopicMatcher<Q> {
             }
         }
         for (int n = 0; n < nextLevelSize; n++) {
-            collect(nextLevel[n].targets, out);
+            collect(nextLevel[n].targets(), out);
         }
     }
 
@@ -76,8 +76,8 @@ final class TopicMatcher<Q> {
         if (child != null) {
             enter(child, out);
         }
-        if (node.star != null) {
-            enter(node.star, out);
+        if (node.star() != null) {
+            enter(node.star(), out);
         }
     }
 
@@ -87,8 +87,8 @@ final class TopicMatcher<Q> {
             nextLevel = Arrays.copyOf(nextLevel, 2 * nextLevelSize);
         }
         nextLevel[nextLevelSize++] = node;
-        if (node.hash != null) {
-            open(node.hash, out);
+        if (node.hash() != null) {
+            open(node.hash(), out);
         }
     }
 
@@ -96,7 +96,7 @@ final class TopicMatcher<Q> {
     private void open(TopicTrieNode<Q> node, TargetQueueSet<Q> out) {
         steps++;
         if (open.add(node)) {
-            collect(node.targets, out);
+            collect(node.targets(), out);
         }
     }
 

@@ -16,13 +16,13 @@ final class TopicTrieNode<Q> {
             new TopicTrieNode<>(BindingTargets.none(), NO_WORDS, array(0), null, null, null);
 
     /** Destinations of the patterns that end here. */
-    final BindingTargets<Q> targets;
+    private final BindingTargets<Q> targets;
 
     /** The {@code *} child, or null. */
-    final @Nullable TopicTrieNode<Q> star;
+    private final @Nullable TopicTrieNode<Q> star;
 
     /** The {@code #} child, or null. */
-    final @Nullable TopicTrieNode<Q> hash;
+    private final @Nullable TopicTrieNode<Q> hash;
 
     /** Parallel to {@link #nodes}; empty if {@link #map} is used. */
     private final TopicWord[] words;
@@ -44,6 +44,20 @@ final class TopicTrieNode<Q> {
         this.map = map;
         this.star = star;
         this.hash = hash;
+    }
+
+    BindingTargets<Q> targets() {
+        return targets;
+    }
+
+    @Nullable
+    TopicTrieNode<Q> star() {
+        return star;
+    }
+
+    @Nullable
+    TopicTrieNode<Q> hash() {
+        return hash;
     }
 
     @SuppressWarnings("unchecked") // the instance is empty

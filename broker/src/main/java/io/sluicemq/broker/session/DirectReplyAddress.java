@@ -37,8 +37,8 @@ final class DirectReplyAddress implements ReplyAddress {
             ConsumerTarget consumer) {
         DirectReplyAddress target =
                 new DirectReplyAddress(session, registry, PREFIX + session.loop().index() + "." + secret, consumer);
-        registry.replyAddresses.put(target.name, target);
-        registry.context.counters.increment(Counter.REPLY_ADDRESSES);
+        registry.replyAddresses().put(target.name, target);
+        registry.context().counters().increment(Counter.REPLY_ADDRESSES);
         return target;
     }
 
@@ -61,11 +61,11 @@ final class DirectReplyAddress implements ReplyAddress {
 
     /** Call on the loop that owns the address. */
     static void deliver(SessionRegistry registry, Message message) {
-        DirectReplyAddress target = registry.replyAddresses.get(message.routingKey());
+        DirectReplyAddress target = registry.replyAddresses().get(message.routingKey());
         if (target == null || target.unwrittenBytes >= WINDOW_BYTES
                 || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES
                 || target.session.consumers().exceedsReplyShare()) {
-            registry.context.counters.increment(Counter.DROPPED_REPLIES);
+            registry.context().counters().increment(Counter.DROPPED_REPLIES);
             if (target != null) {
                 Bound.DIRECT_REPLIES.reached(target.session, 1);
             }
@@ -77,7 +77,7 @@ final class DirectReplyAddress implements ReplyAddress {
                     body::release);
         }
         target.unwritten(message.sizeBytes());
-        registry.context.counters.increment(Counter.DELIVERED);
+        registry.context().counters().increment(Counter.DELIVERED);
         target.consumer.deliver(new PresettledDelivery(message, Delivery.NEVER));
     }
 
@@ -101,8 +101,8 @@ final class DirectReplyAddress implements ReplyAddress {
     @Override
     public void close() {
         session.loop().assertCurrent();
-        if (registry.replyAddresses.remove(name) != null) {
-            registry.context.counters.decrement(Counter.REPLY_ADDRESSES);
+        if (registry.replyAddresses().remove(name) != null) {
+            registry.context().counters().decrement(Counter.REPLY_ADDRESSES);
             session.consumers().removeReplyAddress(this);
             unwritten(-unwrittenBytes);
         }

@@ -38,7 +38,7 @@ final class LengthReservation {
                 callback.onSuccess(null);
             } else {
                 release();
-                session.context().counters.increment(Counter.REFUSED_BY_POLICY);
+                session.context().counters().increment(Counter.REFUSED_BY_POLICY);
                 callback.onFailure(error);
             }
         });
@@ -51,7 +51,7 @@ final class LengthReservation {
             all.seal();
         };
         if (route.filterCost(properties) > SlicedEvaluation.MAX_IMMEDIATE_COST) {
-            new SlicedEvaluation(properties, route.selectors()).start(session.context().matching, requestAll);
+            new SlicedEvaluation(properties, route.selectors()).start(session.context().matching(), requestAll);
         } else {
             requestAll.run();
         }

@@ -57,7 +57,7 @@ final class ManagementRequests {
             if (error != null && producer != null && !session.isClosed()) {
                 producer.onRejected(error);
             } else if (error != null) {
-                session.context().counters.increment(Counter.MANAGEMENT_ERRORS_UNREPORTED);
+                session.context().counters().increment(Counter.MANAGEMENT_ERRORS_UNREPORTED);
             }
         });
         done.addPending();
@@ -98,7 +98,7 @@ final class ManagementRequests {
 
     private void startNext() {
         if (pending.peek() instanceof Request request) {
-            session.context().counters.increment(Counter.MANAGEMENT_REQUESTS);
+            session.context().counters().increment(Counter.MANAGEMENT_REQUESTS);
             AdminCaller caller = new AdminCaller(session.principal(), session.toString());
             var _ = service.handle(caller, session.virtualHost(), request.message)
                     .thenAccept(response -> session.loop().execute(() -> finish(request, response)));
@@ -108,7 +108,7 @@ final class ManagementRequests {
     private void finish(Request request, ManagementService.Response response) {
         Loop loop = session.loop();
         Completion stored = Completion.of(loop, rejection -> {
-            session.context().counters.add(Counter.DROPPED_REPLIES, rejection == null ? 0 : 1);
+            session.context().counters().add(Counter.DROPPED_REPLIES, rejection == null ? 0 : 1);
             session.connectionMemory().adjust(-pending.remove().message.memoryBytes());
             chargeIfClosed();
             startNext();
@@ -144,7 +144,7 @@ final class ManagementRequests {
                     new PortableMessage(reply.priority(), properties, reply.annotations(), reply.headers(), List.of(),
                             reply.body()));
             if (session.producers().publish(message.scope(to.scope()), stored, null).queueCount() == 0) {
-                session.context().counters.increment(Counter.DROPPED_REPLIES);
+                session.context().counters().increment(Counter.DROPPED_REPLIES);
                 BrokerError denied = session.producers().checkPublishAccess(to.exchange(), to.routingKey());
                 return denied == null ? session.host().noQueue(name) : denied;
             }

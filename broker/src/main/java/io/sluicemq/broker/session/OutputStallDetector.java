@@ -41,7 +41,7 @@ final class OutputStallDetector {
             progressNanos = now;
         } else if (!stalled && now - progressNanos >= TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS)) {
             stalled = true;
-            session.context().counters.increment(Counter.STALLED_CONNECTIONS_CLOSED);
+            session.context().counters().increment(Counter.STALLED_CONNECTIONS_CLOSED);
             LogEvent.OUTPUT_STALLED.log(LOG, "Closing connection {}: {}", session.description(), REASON);
             listener.onOutputStalled(REASON);
         }

@@ -66,7 +66,7 @@ final class PendingRoutes {
             this.result = result;
             message.retainBody();
             budget.beginYield();
-            context.memory.charge(memoryBytes);
+            context.memory().charge(memoryBytes);
         }
 
         @Override
@@ -79,7 +79,7 @@ final class PendingRoutes {
                 return; // cancelled
             }
             if (started < evaluations.size()) {
-                evaluations.get(started++).start(context.matching, this::advance);
+                evaluations.get(started++).start(context.matching(), this::advance);
                 return;
             }
             routes.remove();
@@ -94,8 +94,8 @@ final class PendingRoutes {
                 callbacks.remove().accept(known);
             }
             message.releaseBody();
-            context.memory.release(memoryBytes);
-            context.loop.execute(budget::endYield); // a closing protocol must not be re-entered
+            context.memory().release(memoryBytes);
+            context.loop().execute(budget::endYield); // a closing protocol must not be re-entered
         }
     }
 }

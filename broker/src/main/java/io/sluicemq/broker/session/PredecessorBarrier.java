@@ -76,8 +76,8 @@ final class PredecessorBarrier {
     private Runnable listen(QueueProxy proxy) {
         // The round trip lets the last deferred message reach its queues on the other loops.
         Runnable listener = () -> proxy.home().afterAllLoops(
-                () -> proxy.home().loop.send(context.loop, () -> onDrained(proxy)));
-        proxy.run(context.loop, () -> proxy.queue().whenEmpty(listener));
+                () -> proxy.home().loop().send(context.loop(), () -> onDrained(proxy)));
+        proxy.run(context.loop(), () -> proxy.queue().whenEmpty(listener));
         return listener;
     }
 
@@ -89,6 +89,6 @@ final class PredecessorBarrier {
     }
 
     void close() {
-        awaited.forEach((proxy, listener) -> proxy.run(context.loop, () -> proxy.queue().cancelWhenEmpty(listener)));
+        awaited.forEach((proxy, listener) -> proxy.run(context.loop(), () -> proxy.queue().cancelWhenEmpty(listener)));
     }
 }

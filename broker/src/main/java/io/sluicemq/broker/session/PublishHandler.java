@@ -55,10 +55,10 @@ final class PublishHandler {
     private final SessionAlarmState alarm;
     private final AdmissionController admission;
     private final InputBudget.Account input;
-    final HistoryRecorder history;
-    final DuplicateDetector duplicates;
+    private final HistoryRecorder history;
+    private final DuplicateDetector duplicates;
 
-    final PublishSpool spool;
+    private final PublishSpool spool;
 
     /** The publish that waits for promises, followed by the later ones, which must not overtake it. Usually null. */
     private @Nullable ArrayDeque<OrderedPublish> ordered;
@@ -75,18 +75,30 @@ final class PublishHandler {
         this.spool = new PublishSpool(session, context, this, reader);
     }
 
+    HistoryRecorder history() {
+        return history;
+    }
+
+    DuplicateDetector duplicates() {
+        return duplicates;
+    }
+
+    PublishSpool spool() {
+        return spool;
+    }
+
     /** Admits a client's publish. If it is blocked, it may wait in the journal. */
     void publish(RoutedPublish publish) {
         if (!(publish.producer() instanceof Producer producer)) {
             publishInMemory(publish);
         } else if (refusalOf(publish, producer) instanceof BrokerError error) {
-            context.counters.increment(Counter.REFUSED_BY_POLICY);
+            context.counters().increment(Counter.REFUSED_BY_POLICY);
             publish.beginStep();
             refuse(publish, error);
         } else if (producer.blockedReason() instanceof BlockedReason reason
                 && producer.dropsIfBlocked(publish.message())
                 && (blockingAlarm(publish) != null || spool.mustTake(publish) || mustFollow(publish))) {
-            context.counters.increment(Counter.DROPPED_WHILE_BLOCKED);
+            context.counters().increment(Counter.DROPPED_WHILE_BLOCKED);
             publish.beginStep();
             refuse(publish, new BrokerError.AddressFull(
                     publish.message().address(), host.name(), reason.limit()));
@@ -104,7 +116,7 @@ final class PublishHandler {
 
     private void refuse(RoutedPublish publish, BrokerError error) {
         history.onRefused(publish.message().historyId(), error);
-        publish.failStep(context.loop, error);
+        publish.failStep(context.loop(), error);
     }
 
     /** Admits a publish that precedes the spooled ones, or that of a link, which cancels its blocked ones. */
@@ -117,7 +129,7 @@ final class PublishHandler {
     /** Admits a publish that spends no credit. If it is blocked, it waits in memory. */
     void admit(RoutedPublish publish) {
         if (!tryAtOnce(publish)) {
-            submit(publish, context.loop.nanoTime());
+            submit(publish, context.loop().nanoTime());
         }
     }
 
@@ -156,7 +168,7 @@ final class PublishHandler {
         RoutingResult route = publish.route();
         MulticastAccounts multicast = publish.multicast();
         credit.onRouted(route);
-        if (mustFollow(publish) || (context.alarms.hasDiskShareAlarm() && blockingAlarm(publish) != null)) {
+        if (mustFollow(publish) || (context.alarms().hasDiskShareAlarm() && blockingAlarm(publish) != null)) {
             credit.spendBlocked();
         } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(publish)) {
             credit.spendUnreserved(); // credit covers one topic, and no rate limit
@@ -185,7 +197,7 @@ final class PublishHandler {
             return true;
         }
         if (route.size() == 1 && admission.isIdle() && route.targets()[0].queue().account()
-                .reserve(context.loop, publish.message().sizeBytes(), 1, null, Set.of()) == null) {
+                .reserve(context.loop(), publish.message().sizeBytes(), 1, null, Set.of()) == null) {
             onAdmitted(publish, ONE_RESERVED);
             return true;
         }
@@ -213,7 +225,7 @@ final class PublishHandler {
             return predecessor;
         }
         // Clients must be able to delete or replace the retained messages that hold the space.
-        if (context.alarms.hasDiskShareAlarm() && !context.alarms.hasMemoryAlarm()
+        if (context.alarms().hasDiskShareAlarm() && !context.alarms().hasMemoryAlarm()
                 && publish.route().retained() instanceof RetainedTopics topics
                 && topics.mayExceedLimit(publish.message().routingKey(), publish.message(),
                         publish.route().size() > 1)) {
@@ -237,16 +249,16 @@ final class PublishHandler {
 
     private long blockedSinceNanos(RoutedPublish publish) {
         CreditReservation credit = creditOf(publish);
-        return credit != null && credit.isTimedOut() ? credit.takeBlockedSinceNanos() : context.loop.nanoTime();
+        return credit != null && credit.isTimedOut() ? credit.takeBlockedSinceNanos() : context.loop().nanoTime();
     }
 
     /** Counts a blocked publish of a connection that has closed, and fails its confirm. */
     void onDropped(@Nullable Completion completion) {
-        context.counters.increment(Counter.DROPPED_UNCONFIRMED);
+        context.counters().increment(Counter.DROPPED_UNCONFIRMED);
         if (completion != null) {
             // Use a separate task to avoid calling the protocol re-entrantly.
-            context.loop.execute(() -> completion.fail(
-                    context.loop, new BrokerError.Unavailable(CLOSED_WHILE_BLOCKED)));
+            context.loop().execute(() -> completion.fail(
+                    context.loop(), new BrokerError.Unavailable(CLOSED_WHILE_BLOCKED)));
         }
     }
 
@@ -261,7 +273,7 @@ final class PublishHandler {
         Completion completion = publish.completion();
         Producer producer = publish.producer();
         if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
-            Completion report = Completion.of(context.loop, rejection -> {
+            Completion report = Completion.of(context.loop(), rejection -> {
                 if (rejection != null) {
                     producer.onRejected(rejection);
                 }
@@ -284,7 +296,7 @@ final class PublishHandler {
     /** Journals a message if it is durable, then enqueues it. */
     private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
         history.onDropped(publish.message().historyId(), publish.routed(), publish.route().targets());
-        publish.route().share(publish.message(), 0, context.memory);
+        publish.route().share(publish.message(), 0, context.memory());
         if (ordered != null) {
             ordered.add(new OrderedPublish(publish, reserved));
         } else if (publish.completion() instanceof FirstPublish first && first.needsPromises()) {
@@ -308,7 +320,7 @@ final class PublishHandler {
 
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
         QueueProxy stream = history.streamFor(publish.message(), publish.route().size());
-        if (publish.route().mustWaitForJournal(context.journalBackpressure, session, publish.message().durable())) {
+        if (publish.route().mustWaitForJournal(context.journalBackpressure(), session, publish.message().durable())) {
             awaitJournal(publish, reserved);
         } else if (!publish.isJournaled()) {
             enqueue(publish, stream, reserved, BrokerJournal.NONE, 0);
@@ -338,29 +350,29 @@ final class PublishHandler {
     private void awaitJournal(RoutedPublish publish, boolean @Nullable [] reserved) {
         publish.beginStep();
         chargeInput(publish.message());
-        context.journalBackpressure.awaitCapacity(() -> {
+        context.journalBackpressure().awaitCapacity(() -> {
             RoutedPublish current = publish.withLateSubscribers(host);
             QueueProxy stream = history.streamFor(publish.message(), current.route().size());
             long position = publish.isJournaled() ? append(current, stream) : BrokerJournal.NONE;
             if (publish.isJournaled() && position == BrokerJournal.NONE) {
-                context.journalBackpressure.stillFull();
+                context.journalBackpressure().stillFull();
                 return;
             }
             int share = publish.isJournaled() ? context.journal().lastShare() : 0;
             releaseInput(publish.message());
-            current.route().share(publish.message(), publish.route().size(), context.memory);
+            current.route().share(publish.message(), publish.route().size(), context.memory());
             enqueue(current, stream, reserved, position, share);
-            publish.endStep(context.loop);
+            publish.endStep(context.loop());
         }, publish.route().queues(), session, publish.isJournaled());
     }
 
     private void chargeInput(Message message) {
-        context.memory.charge(message.memoryBytes());
+        context.memory().charge(message.memoryBytes());
         input.adjust(message.memoryBytes());
     }
 
     private void releaseInput(Message message) {
-        context.memory.release(message.memoryBytes());
+        context.memory().release(message.memoryBytes());
         input.adjust(-message.memoryBytes());
     }
 
@@ -375,7 +387,7 @@ final class PublishHandler {
         }
         if (position == BrokerJournal.NONE) {
             // Set the timestamp only now, so that time spent blocked does not count against consumers.
-            message.published(context.loop.currentTimeMillis());
+            message.published(context.loop().currentTimeMillis());
         }
         history.store(stream, message, position, share);
         QueueProxy[] targets = route.targets();
@@ -422,19 +434,19 @@ final class PublishHandler {
                 }
             }
             write(publish.withTargets(open.toArray(QueueProxy[]::new), publish.routed()), reserved);
-            publish.endStep(context.loop);
+            publish.endStep(context.loop());
             return true;
         }
 
         private void requestPromises(FirstPublish first) {
             Message message = publish.message();
             RoutingResult route = publish.route();
-            message.published(context.loop.currentTimeMillis());
-            Completion answers = Completion.of(context.loop, error -> {
+            message.published(context.loop().currentTimeMillis());
+            Completion answers = Completion.of(context.loop(), error -> {
                 first.onPromised(error == null);
                 first.addPending();
-                first.finish(context.loop, error);
-                context.loop.execute(PublishHandler.this::advanceOrdered);
+                first.finish(context.loop(), error);
+                context.loop().execute(PublishHandler.this::advanceOrdered);
             });
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
@@ -454,7 +466,7 @@ final class PublishHandler {
         private boolean blocked;
 
         PublishRequest(RoutedPublish publish) {
-            super(context.counters, publish.message(), publish.route().targets(), publish.multicast());
+            super(context.counters(), publish.message(), publish.route().targets(), publish.multicast());
             this.publish = publish;
             message().retainBody();
         }
@@ -501,7 +513,7 @@ final class PublishHandler {
             PublishHandler.this.onAdmitted(publish.withTargets(targets(), routed()), takeReserved());
             message().releaseBody();
             if (blocked) {
-                publish.endStep(context.loop);
+                publish.endStep(context.loop());
             }
         }
 
@@ -523,7 +535,7 @@ final class PublishHandler {
         public void resubmit() {
             publishInMemory(publish.withTargets(targets(), routed()));
             message().releaseBody();
-            publish.endStep(context.loop);
+            publish.endStep(context.loop());
         }
 
         @Override

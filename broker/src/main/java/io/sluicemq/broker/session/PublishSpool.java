@@ -91,7 +91,7 @@ final class PublishSpool {
 
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
-        return !context.alarms.hasDiskAlarm() && fitsOnDisk(bytes)
+        return !context.alarms().hasDiskAlarm() && fitsOnDisk(bytes)
                 && diskBytes + bytes <= allowance().ledger().capacity() / CONNECTIONS_PER_ALLOWANCE;
     }
 
@@ -106,13 +106,13 @@ final class PublishSpool {
 
     /** Blocked publishes must take neither the space that is left for others, nor a multiple of their tenant's limit. */
     private boolean fitsOnDisk(long bytes) {
-        long maxBytes = context.disk.freeBytes() / FREE_DISK_DIVISOR;
+        long maxBytes = context.disk().freeBytes() / FREE_DISK_DIVISOR;
         if (session.host().account() instanceof CapacityAccount tenant
                 && tenant.limits().maxWaitingBytes() != AddressLimits.NONE) {
             maxBytes = Math.min(maxBytes, tenant.limits().maxWaitingBytes());
         }
         // Half of the remainder, so that the next connection finds some too.
-        return !session.disk.isLimited()
+        return !session.disk().isLimited()
                 && session.host().share(Resource.BLOCKED_PUBLISH_DISK).used() + diskBytes + bytes <= maxBytes;
     }
 
@@ -132,7 +132,7 @@ final class PublishSpool {
         if (message.memoryBytes() < message.sizeBytes()) {
             return allowance().maxLimit() > 0; // its body is in the journal already
         }
-        long maxBytes = context.memory.input().isTight()
+        long maxBytes = context.memory().input().isTight()
                 ? 0
                 : Math.min(producer.maxResidentBytes(), session.fairShareBytes() / 4);
         return session.admission().blockedBytes() + message.sizeBytes() > maxBytes && hasCapacity(message.sizeBytes());
@@ -197,8 +197,8 @@ final class PublishSpool {
             addExcess(entry.sizeBytes);
         }
         adjustMemory(entry.overheadBytes + message.memoryBytes());
-        context.counters.increment(Counter.PARKED_MESSAGES);
-        context.counters.add(Counter.PARKED_BYTES, entry.sizeBytes);
+        context.counters().increment(Counter.PARKED_MESSAGES);
+        context.counters().add(Counter.PARKED_BYTES, entry.sizeBytes);
         if (unwrittenBytes > batchBytes) {
             write();
         }
@@ -207,8 +207,8 @@ final class PublishSpool {
 
     private void addExcess(long deltaBytes) {
         excessBytes += deltaBytes;
-        session.disk.addExcessBlockedBytes(deltaBytes);
-        context.memory.budget().excessBlockedBytes().add(deltaBytes);
+        session.disk().addExcessBlockedBytes(deltaBytes);
+        context.memory().budget().excessBlockedBytes().add(deltaBytes);
     }
 
     /** Returns the size of the blocked publishes in the journal. */
@@ -221,21 +221,21 @@ final class PublishSpool {
      * because even an admitted publish needs space for its record.
      */
     private void rejectExcess() {
-        MemoryBudget budget = context.memory.budget();
-        boolean deadlocked = context.alarms.hasDiskAlarm()
+        MemoryBudget budget = context.memory().budget();
+        boolean deadlocked = context.alarms().hasDiskAlarm()
                 ? context.journal()
                         .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())
-                : session.disk.mustDiscard();
+                : session.disk().mustDiscard();
         if (excessBytes > 0 && deadlocked) {
             BrokerError error = new BrokerError.Unavailable(
-                    "cannot keep the blocked message: " + context.alarms.diskReason());
+                    "cannot keep the blocked message: " + context.alarms().diskReason());
             allLanes().forEach(lane -> lane.rejectExcess(error));
         }
     }
 
     /** While memory for input is short, a connection's first small publish may exceed what other connections have left. */
     private boolean acquireAllowance(int bytes) {
-        if (diskBytes == 0 && bytes <= 2 * BodyStore.THRESHOLD_BYTES && context.memory.input().isTight()) {
+        if (diskBytes == 0 && bytes <= 2 * BodyStore.THRESHOLD_BYTES && context.memory().input().isTight()) {
             allowance().acquire(bytes);
             return true;
         }
@@ -244,7 +244,7 @@ final class PublishSpool {
 
     /** Moves the publishes that wait for a full batch to the journal. */
     void write() {
-        if (unwrittenBytes > 0 && !context.alarms.hasDiskAlarm()) {
+        if (unwrittenBytes > 0 && !context.alarms().hasDiskAlarm()) {
             unwrittenBytes = 0;
             while (!unwrittenLanes.isEmpty()) {
                 unwrittenLanes.removeFirst().write();
@@ -254,8 +254,8 @@ final class PublishSpool {
 
     void adjustMemory(long deltaBytes) {
         session.input().adjust(deltaBytes);
-        context.memory.adjustParked(deltaBytes);
-        context.memory.adjust(deltaBytes);
+        context.memory().adjustParked(deltaBytes);
+        context.memory().adjust(deltaBytes);
     }
 
     /** Returns whether reading must pause because the journal is behind; if so, {@code resume} runs once afterwards. */
@@ -269,27 +269,27 @@ final class PublishSpool {
 
     /** A disk alarm blocks the producer instead, because a read pause would also stop its acknowledgements. */
     boolean awaitsJournal() {
-        return pendingWrites > 0 && !context.alarms.hasDiskAlarm();
+        return pendingWrites > 0 && !context.alarms().hasDiskAlarm();
     }
 
     void onWriteChanged(int delta) {
         pendingWrites += delta;
         if (onCaughtUp != null && !awaitsJournal()) {
-            context.loop.execute(onCaughtUp);
+            context.loop().execute(onCaughtUp);
             onCaughtUp = null;
         }
     }
 
     void onAlarmChanged() {
         onWriteChanged(0);
-        if (excessBytes > 0 && context.alarms.hasAnyDiskAlarm()) {
-            context.loop.execute(this::rejectExcess);
+        if (excessBytes > 0 && context.alarms().hasAnyDiskAlarm()) {
+            context.loop().execute(this::rejectExcess);
         }
     }
 
     private void submitLater(Lane lane) {
         if (!lane.waiting.isEmpty() && resumable.add(lane) && resumable.size() == 1) {
-            context.loop.execute(() -> {
+            context.loop().execute(() -> {
                 List<Lane> due = List.copyOf(resumable);
                 resumable.clear();
                 due.forEach(Lane::submit);
@@ -430,7 +430,7 @@ final class PublishSpool {
             request.refreshTargets(session.host());
             requests.add(request);
             submitted++;
-            admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop.nanoTime());
+            admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop().nanoTime());
         }
 
         void write() {
@@ -448,38 +448,38 @@ final class PublishSpool {
                 entry.batch = batch;
                 entry.index = i;
             }
-            batch.write(context.bodies);
-            session.disk.onUsageChanged();
+            batch.write(context.bodies());
+            session.disk().onUsageChanged();
         }
 
         void rejectExcess(BrokerError error) {
             for (Entry entry : waiting.stream().filter(each -> each.isExcess).toList()) {
                 if (waiting.remove(entry)) { // an earlier rejection may have closed the connection
                     waitingBytes -= entry.sizeBytes;
-                    context.counters.increment(Counter.REFUSED_BY_POLICY);
+                    context.counters().increment(Counter.REFUSED_BY_POLICY);
                     reject(entry, error);
                 }
             }
             for (Request request : List.copyOf(requests)) {
                 if (request.entry.isExcess && session.admission().reject(producer, request, error)) {
-                    context.counters.increment(Counter.REFUSED_BY_POLICY);
+                    context.counters().increment(Counter.REFUSED_BY_POLICY);
                 }
             }
         }
 
         void reject(Entry entry, BrokerError error) {
-            publisher.history.onRefused(entry.historyId, error);
+            publisher.history().onRefused(entry.historyId, error);
             end(entry);
             if (entry.completion == null) {
                 producer.onRejected(error);
             } else {
-                entry.completion.fail(context.loop, error);
+                entry.completion.fail(context.loop(), error);
             }
         }
 
         void cancel(Entry entry) {
             end(entry);
-            publisher.history.onDiscarded(entry.historyId, "", PublishHandler.CLOSED_WHILE_BLOCKED);
+            publisher.history().onDiscarded(entry.historyId, "", PublishHandler.CLOSED_WHILE_BLOCKED);
             publisher.onDropped(entry.completion);
         }
 
@@ -507,8 +507,8 @@ final class PublishSpool {
             }
             if (entry.chargedBytes > 0) {
                 adjustMemory(-entry.overheadBytes - (resident == null ? 0 : resident.memoryBytes()));
-                context.counters.decrement(Counter.PARKED_MESSAGES);
-                context.counters.add(Counter.PARKED_BYTES, -entry.sizeBytes);
+                context.counters().decrement(Counter.PARKED_MESSAGES);
+                context.counters().add(Counter.PARKED_BYTES, -entry.sizeBytes);
                 submitLater(this);
                 producer.onUnparked(entry.sizeBytes, entry.chargedBytes);
             }
@@ -524,7 +524,7 @@ final class PublishSpool {
         private boolean[] reservedTargets = {};
 
         private Request(Lane lane, Entry entry, RoutingResult route, @Nullable MulticastAccounts exchange) {
-            super(context.counters,
+            super(context.counters(),
                     Message.placeholder(0, entry.sizeBytes - Message.OVERHEAD_BYTES - entry.bodyBytes, entry.bodyBytes),
                     route.targets(), exchange);
             this.lane = lane;
@@ -613,19 +613,19 @@ final class PublishSpool {
 
         void store(Message message) {
             RoutedPublish publish = new RoutedPublish(
-                    message.charge(message().charge()), route, exchange, entry.completion, lane.producer);
+                    message.charge(message().charge()), route, exchange(), entry.completion, lane.producer);
             publisher.onAdmitted(publish.withTargets(targets(), routed()).withLateSubscribers(session.host()),
                     reservedTargets);
             lane.reading--;
             withdraw();
             if (entry.completion != null) {
-                entry.completion.succeed(context.loop);
+                entry.completion.succeed(context.loop());
             }
             lane.end(entry);
         }
 
         void onUnreadable(BrokerError error) {
-            release(context.loop, null);
+            release(context.loop(), null);
             lane.reading--;
             onRejected(error);
         }

@@ -79,7 +79,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public boolean hasQueue() {
-        return host.table().queue(state.queue) != null;
+        return host.table().queue(state.queue()) != null;
     }
 
     @Override
@@ -126,7 +126,7 @@ final class ServerResumableSession implements ResumableSession {
         } else if (joins) {
             onHomeLoop(registry -> registry.join(queue));
         }
-        boolean durable = shared || state.durable;
+        boolean durable = shared || state.durable();
         // The binding is durable first, so that a stored subscription never lacks it.
         bindAll(
                 new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of(),
@@ -151,7 +151,7 @@ final class ServerResumableSession implements ResumableSession {
         session.topology().declareAuthorized(queue, Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, keys.next()), Callback.of(_ -> {
                     if (keys.hasNext()) {
-                        context.loop.execute(() -> bindAll(queue, keys, callback));
+                        context.loop().execute(() -> bindAll(queue, keys, callback));
                     } else {
                         callback.onSuccess(null);
                     }
@@ -163,13 +163,13 @@ final class ServerResumableSession implements ResumableSession {
         Set<String> needed = new HashSet<>();
         subscriptions().stream().filter(each -> each.group().isEmpty())
                 .forEach(each -> needed.addAll(bindingKeysOf(each)));
-        Completion all = Completion.of(context.loop, _ -> whenDurable(done));
-        for (Binding binding : host.table().bindingsToQueue(state.queue)) {
+        Completion all = Completion.of(context.loop(), _ -> whenDurable(done));
+        for (Binding binding : host.table().bindingsToQueue(state.queue())) {
             if (binding.source().equals(TOPIC_EXCHANGE) && !needed.contains(binding.routingKey())) {
                 all.addPending();
                 CrossLoopCallback<@Nullable Void> response =
-                        session.crossLoop(Callback.always(() -> all.succeed(context.loop)));
-                host.change(context.loop, topology -> topology.unbind(session, binding.toSpec(), response));
+                        session.crossLoop(Callback.always(() -> all.succeed(context.loop())));
+                host.change(context.loop(), topology -> topology.unbind(session, binding.toSpec(), response));
             }
         }
         all.seal();
@@ -190,7 +190,7 @@ final class ServerResumableSession implements ResumableSession {
             return;
         }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
-        host.change(context.loop, topology -> {
+        host.change(context.loop(), topology -> {
             if (subscription.group().isEmpty()) {
                 topology.unbind(
                         session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);
@@ -198,24 +198,24 @@ final class ServerResumableSession implements ResumableSession {
             } else if (existed) {
                 host.clientSessions().leave(queue);
             }
-            response.done(host.home().loop, null);
+            response.done(host.home().loop(), null);
         });
     }
 
     private void onHomeLoop(Consumer<ClientSessionRegistry> task) {
-        host.change(context.loop, _ -> task.accept(host.clientSessions()));
+        host.change(context.loop(), _ -> task.accept(host.clientSessions()));
     }
 
     // ---- values
 
     private @Nullable BrokerError checkCapacity(String name) {
         if (state.hasCapacityFor(name)) {
-            return state.durable
-                    ? context.reserve.tryAcquire(state.memory.parent().holder(),
-                            () -> new SessionRecord.Value(state.id, name, 0, 0, 0).encode().length)
+            return state.durable()
+                    ? context.reserve().tryAcquire(state.memory().parent().holder(),
+                            () -> new SessionRecord.Value(state.id(), name, 0, 0, 0).encode().length)
                     : null;
         }
-        return context.metrics.overloaded(state.memory, "session state of " + session.description());
+        return context.metrics().overloaded(state.memory(), "session state of " + session.description());
     }
 
     @Override
@@ -261,7 +261,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void whenDurable(Runnable task) {
-        if (state.durable) {
+        if (state.durable()) {
             context.whenDurable(task);
         } else {
             task.run();
@@ -287,7 +287,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void reserve(Message message, Callback<@Nullable Void> callback) {
-        reservation = new LengthReservation(context.loop, message);
+        reservation = new LengthReservation(context.loop(), message);
         reservation.request(session, Callback.of(callback::onSuccess, error -> {
             reservation = null;
             callback.onFailure(error);
@@ -306,7 +306,7 @@ final class ServerResumableSession implements ResumableSession {
         completion.addPending();
         if (id != NO_ID && checkCapacity(SessionRecord.received(id)) instanceof BrokerError refusal) {
             releaseReservation();
-            completion.fail(context.loop, refusal);
+            completion.fail(context.loop(), refusal);
             return PublishResult.UNROUTABLE;
         }
         Receipt receipt = new Receipt(id, reservation, completion);
@@ -325,7 +325,7 @@ final class ServerResumableSession implements ResumableSession {
         private boolean stored;
 
         Receipt(int id, @Nullable LengthReservation reserved, Completion completion) {
-            super(context.loop);
+            super(context.loop());
             this.id = id;
             this.reserved = reserved;
             this.completion = completion;
@@ -333,8 +333,8 @@ final class ServerResumableSession implements ResumableSession {
 
         @Override
         public @Nullable StreamSequence sequence() {
-            inRecord = state.durable && id != NO_ID;
-            return inRecord ? new StreamSequence(state.id, id) : null;
+            inRecord = state.durable() && id != NO_ID;
+            return inRecord ? new StreamSequence(state.id(), id) : null;
         }
 
         @Override
@@ -362,12 +362,12 @@ final class ServerResumableSession implements ResumableSession {
             releaseReserved();
             if (error != null) {
                 release(id);
-                whenDurable(() -> completion.fail(context.loop, error));
+                whenDurable(() -> completion.fail(context.loop(), error));
             } else if (stored && !inRecord && id != NO_ID) {
                 state.put(context, SessionRecord.received(id), 0, 0, 0);
-                whenDurable(() -> completion.succeed(context.loop));
+                whenDurable(() -> completion.succeed(context.loop()));
             } else {
-                completion.succeed(context.loop);
+                completion.succeed(context.loop());
             }
         }
     }
@@ -377,13 +377,13 @@ final class ServerResumableSession implements ResumableSession {
     @Override
     public void close(long expiryMillis, @Nullable Will will, Runnable done) {
         releaseReservation();
-        Loop home = host.home().loop;
+        Loop home = host.home().loop();
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
-        Runnable close = () -> context.loop.send(home, () -> {
+        Runnable close = () -> context.loop().send(home, () -> {
             host.clientSessions().close(state, expiryMillis, will);
-            home.send(context.loop, done);
+            home.send(context.loop(), done);
         });
-        context.loop.execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));
+        context.loop().execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));
     }
 }

@@ -92,7 +92,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     private int openChannels;
 
     /** See {@link SessionRegistry#openDetached}. */
-    boolean detached;
+    private boolean detached;
 
     /** Null unless the connection is a link to another broker. */
     private @Nullable SessionBridgeOperations links;
@@ -103,21 +103,25 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.spec = spec;
         this.clientId = spec.identity();
         this.host = host;
-        this.context = registry.context;
+        this.context = registry.context();
         this.registry = registry;
         this.budget = budget;
-        this.loopTime = context.time.open(host.holder().user(spec.user().name()));
+        this.loopTime = context.time().open(host.holder().user(spec.user().name()));
         this.admin = spec.listener() instanceof AdminListener;
-        this.protocol = context.metrics.protocol(spec.protocol());
-        this.connectedMillis = context.loop.currentTimeMillis();
+        this.protocol = context.metrics().protocol(spec.protocol());
+        this.connectedMillis = context.loop().currentTimeMillis();
         this.stallDetector = new OutputStallDetector(this, spec.listener());
-        this.authorizer = new Authorizer(spec.user(), host, context.metrics, this);
+        this.authorizer = new Authorizer(spec.user(), host, context.metrics(), this);
         this.topology = new SessionTopology(this, authorizer);
         this.producers = new SessionProducers(this, spec, registry, budget, authorizer);
         this.consumers = new SessionConsumers(this, registry, budget, authorizer, protocol);
         this.addresses = new SessionAddressOperations(
                 this, this, host, authorizer::permissions,
                 (exchange, key) -> producers.routeOfAddress(exchange, key).targets());
+    }
+
+    void setDetached(boolean detached) {
+        this.detached = detached;
     }
 
     @Override
@@ -127,12 +131,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     /** Returns this connection's share of a part of the heap. */
     Share share(Resource resource) {
-        return context.memory.budget().of(resource).share(holder());
+        return context.memory().budget().of(resource).share(holder());
     }
 
     @Override
     public Loop loop() {
-        return context.loop;
+        return context.loop();
     }
 
     @Override
@@ -203,18 +207,18 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public OutputHold holdOutput(byte[] content) {
-        return context.memory.budget().unsent().hold(this, content, content.length, false);
+        return context.memory().budget().unsent().hold(this, content, content.length, false);
     }
 
     @Override
     public void checkProgress(boolean continued) {
-        context.loop.execute(() -> stallDetector.check(continued));
+        context.loop().execute(() -> stallDetector.check(continued));
     }
 
     @Override
     public void addOwnedQueue(QueueProxy queue) {
         if (closed) {
-            queue.run(context.loop, queue.queue()::remove);
+            queue.run(context.loop(), queue.queue()::remove);
         } else {
             ownedQueues.add(queue);
         }
@@ -239,15 +243,15 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             return refusal;
         }
         openChannels++;
-        context.counters.increment(Counter.CHANNELS);
-        protocol.channels++;
+        context.counters().increment(Counter.CHANNELS);
+        protocol.addChannels(1);
         return null;
     }
 
     @Override
     public void onChannelsChanged(int delta) {
-        context.counters.add(Counter.CHANNELS, delta);
-        protocol.channels += delta;
+        context.counters().add(Counter.CHANNELS, delta);
+        protocol.addChannels(delta);
         openChannels += delta;
         budget.adjust(delta * SessionBudget.CHANNEL_BYTES);
         spec.user().usage().channels().release(-delta);
@@ -255,12 +259,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public BodyStore bodies() {
-        return context.bodies.forConnection(producers.input(), producers.disk);
+        return context.bodies().forConnection(producers.input(), producers.disk());
     }
 
     @Override
     public ConversionStore conversions() {
-        return context.bodies.conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
+        return context.bodies().conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
     }
 
     @Override
@@ -276,12 +280,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         }
         ClientSessionRegistry.Request request = new ClientSessionRegistry.Request(
                 this, clientId, discard, expiryMillis,
-                () -> host.home().loop.send(context.loop, spec.listener()::onTakenOver),
-                wills -> host.home().loop.send(context.loop, () -> producers().onWillsChanged(wills)),
+                () -> host.home().loop().send(context.loop(), spec.listener()::onTakenOver),
+                wills -> host.home().loop().send(context.loop(), () -> producers().onWillsChanged(wills)),
                 crossLoop(Callback.of(
                         opened -> callback.onSuccess(new ServerResumableSession(this, authorizer, opened)),
                         callback::onFailure)));
-        context.loop.send(host.home().loop, () -> host.clientSessions().open(request));
+        context.loop().send(host.home().loop(), () -> host.clientSessions().open(request));
     }
 
     @Override
@@ -291,15 +295,15 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     /** Returns a callback that any loop may complete, and that runs on the session's loop. */
     <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
-        context.loop.assertCurrent();
-        return new CrossLoopCallback<>(context.loop, callback);
+        context.loop().assertCurrent();
+        return new CrossLoopCallback<>(context.loop(), callback);
     }
 
     /** Runs a request on a queue's loop. Its response reaches {@code callback} on the session's loop. */
     <T extends @Nullable Object> void runOn(
             QueueProxy proxy, Callback<T> callback, BiConsumer<Queue, CrossLoopCallback<T>> request) {
         CrossLoopCallback<T> response = crossLoop(callback);
-        proxy.run(context.loop, () -> request.accept(proxy.queue(), response));
+        proxy.run(context.loop(), () -> request.accept(proxy.queue(), response));
     }
 
     /** Requests a close if the user lost access. Returns the consumers to recheck, or null if there are none. */
@@ -335,8 +339,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Applies permissions that have changed for this session alone. */
     void recheckAccess() {
         if (accessChanged() instanceof List<ConsumerProxy> all) {
-            BatchedLoopQuery.query(context.loop, all, BatchedLoopQuery.CONSUMERS,
-                    consumer -> BatchedLoopQuery.guarded(context.loop, consumer::accessChanged));
+            BatchedLoopQuery.query(context.loop(), all, BatchedLoopQuery.CONSUMERS,
+                    consumer -> BatchedLoopQuery.guarded(context.loop(), consumer::accessChanged));
         }
     }
 
@@ -363,7 +367,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public void close(Callback<@Nullable Void> callback) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         if (closed) {
             throw new IllegalStateException("session " + spec.name() + " is already closed");
         }
@@ -372,7 +376,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             loginMonitor.close();
         }
         producers.alarm().close();
-        registry.sessions.remove(this);
+        registry.sessions().remove(this);
         if (links != null) {
             links.close();
         }
@@ -381,8 +385,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         producers.close();
         consumers.closeReplyAddresses();
-        Completion ended = Completion.of(context.loop, _ -> finishClose(callback));
-        Callback<@Nullable Void> stepDone = Callback.always(() -> ended.succeed(context.loop));
+        Completion ended = Completion.of(context.loop(), _ -> finishClose(callback));
+        Callback<@Nullable Void> stepDone = Callback.always(() -> ended.succeed(context.loop()));
         for (ConsumerProxy handle : consumers.snapshot()) {
             ended.addPending();
             handle.cancel(stepDone);
@@ -422,7 +426,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             return;
         }
         clientId = id;
-        host.acquireClientId(context.loop, id, true, crossLoop(Callback.of(callback::onSuccess, error -> {
+        host.acquireClientId(context.loop(), id, true, crossLoop(Callback.of(callback::onSuccess, error -> {
             clientId = "";
             callback.onFailure(error);
         })));
@@ -435,7 +439,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         if (released.isEmpty()) {
             callback.onSuccess(null);
         } else {
-            host.releaseClientId(context.loop, released, crossLoop(callback));
+            host.releaseClientId(context.loop(), released, crossLoop(callback));
         }
     }
 
@@ -450,15 +454,15 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     private void recordConnection(int delta, BrokerEvent.Kind kind, String event) {
         if (!admin) {
-            context.counters.add(Counter.CONNECTIONS, delta);
-            protocol.connections += delta;
-            context.metrics.events.emit(event(kind, description() + event));
+            context.counters().add(Counter.CONNECTIONS, delta);
+            protocol.addConnections(delta);
+            context.metrics().events().emit(event(kind, description() + event));
         }
     }
 
     /** Returns an event about this connection. */
     public BrokerEvent event(BrokerEvent.Kind kind, String text) {
-        return new BrokerEvent(context.loop.currentTimeMillis(), kind, host.name(), spec.name(), text, Map.of(
+        return new BrokerEvent(context.loop().currentTimeMillis(), kind, host.name(), spec.name(), text, Map.of(
                 Field.CONNECTION, spec.name(), Field.USER, user(), Field.PROTOCOL, spec.protocol(),
                 Field.CLIENT_ID, clientId));
     }
@@ -496,7 +500,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     /** Returns null for an admin session. */
     public @Nullable ConnectionView view() {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         ConnectionDetails details = spec.listener().details();
         return admin
                 ? null

@@ -31,7 +31,7 @@ final class SessionAlarmState {
 
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    final SessionTransactions transactions;
+    private final SessionTransactions transactions;
     private final LoopContext context;
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
@@ -55,15 +55,19 @@ final class SessionAlarmState {
 
     SessionAlarmState(LoopContext context, SessionSpec spec, ConnectionIdentity client, SessionProducers producers) {
         this.context = context;
-        this.alarms = context.alarms;
+        this.alarms = context.alarms();
         this.listener = spec.listener();
         this.spec = spec;
         this.client = client;
         this.producers = producers;
-        this.transactionTimeout = new OneShotTimer(context.loop);
+        this.transactionTimeout = new OneShotTimer(context.loop());
         this.transactions =
-                new SessionTransactions(context, Objects.requireNonNull(client.holder()), producers.disk,
+                new SessionTransactions(context, Objects.requireNonNull(client.holder()), producers.disk(),
                         this::refreshLater);
+    }
+
+    SessionTransactions transactions() {
+        return transactions;
     }
 
     boolean isBlocked() {
@@ -113,13 +117,13 @@ final class SessionAlarmState {
     private boolean exceedsDiskShare(RoutingResult target, boolean persistent) {
         return alarms.hasDiskShareAlarm()
                 && (target.exceedsDiskShare(spec.user().id(), persistent)
-                        || (producers.disk.mustDiscard() && transactions.count() > 0));
+                        || (producers.disk().mustDiscard() && transactions.count() > 0));
     }
 
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
     private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
         if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || target.isJournaled(persistent)
-                || target.mustWaitForJournal(context.journalBackpressure, producers, false))) {
+                || target.mustWaitForJournal(context.journalBackpressure(), producers, false))) {
             return alarms.reason();
         }
         if (exceedsDiskShare(target, persistent)) {
@@ -149,7 +153,7 @@ final class SessionAlarmState {
                 || (listener.requestsTimeOut() && !exceedsDiskShareOfUser(target, persistent))) {
             return null;
         }
-        if (context.memory.isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
+        if (context.memory().isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
                 && !target.exceedsMemoryShare()) {
             return null; // parked publishes would wait for their own memory, which only a queue can page out
         }
@@ -190,7 +194,7 @@ final class SessionAlarmState {
 
     private void refreshLater() {
         if (blocked) {
-            context.loop.execute(alarms::refreshSessions);
+            context.loop().execute(alarms::refreshSessions);
         }
     }
 
@@ -200,7 +204,7 @@ final class SessionAlarmState {
         }
         if (alarms.hasMemoryAlarm() && transactions.count() > 0) {
             // Use a separate task: the caller may be a transaction in the middle of an update.
-            context.loop.execute(transactions::pageOut);
+            context.loop().execute(transactions::pageOut);
         }
         String reason = reason(route, needsDisk);
         if (reason != null) {
@@ -227,14 +231,14 @@ final class SessionAlarmState {
     /** Like {@link #alarmFor}, but for input that has not arrived, which the session's own memory also limits. */
     private @Nullable String reason(RoutingResult target, boolean persistent) {
         // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
-        String reason = alarmFor(target, persistent || context.memory.holders().isReserveLow());
+        String reason = alarmFor(target, persistent || context.memory().holders().isReserveLow());
         return reason == null && (exceedsBufferShare() || transactions.exceedsMemoryShare())
                 ? alarms.memoryReason()
                 : reason;
     }
 
     private boolean exceedsBufferShare() {
-        return bufferedBytes > context.memory.budget().limits().sessionInputShareBytes();
+        return bufferedBytes > context.memory().budget().limits().sessionInputShareBytes();
     }
 
     void close() {
@@ -242,7 +246,7 @@ final class SessionAlarmState {
         if (blocked) {
             transactionTimeout.cancel();
             // A commit that waits for the journal outlives its session.
-            context.loop.execute(transactions::abortHolders);
+            context.loop().execute(transactions::abortHolders);
         }
     }
 }

@@ -56,7 +56,7 @@ public final class SessionConsumers implements ConsumerOperations {
             ProtocolCounters protocol) {
         this.session = session;
         this.host = session.host();
-        this.context = registry.context;
+        this.context = registry.context();
         this.registry = registry;
         this.budget = budget;
         this.authorizer = authorizer;
@@ -92,7 +92,7 @@ public final class SessionConsumers implements ConsumerOperations {
         }
         try {
             StreamSubscription stream = proxy.spec().isStream()
-                    ? StreamSubscription.parse(consumerSpec, host.name(), context.loop.currentTimeMillis())
+                    ? StreamSubscription.parse(consumerSpec, host.name(), context.loop().currentTimeMillis())
                     : null;
             subscribe(proxy, consumerSpec, stream, target, callback);
         } catch (QueueOptions.InvalidQueueArgumentException e) {
@@ -107,7 +107,7 @@ public final class SessionConsumers implements ConsumerOperations {
         }
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);
         QueueConsumer consumer = proxy.newConsumer(
-                keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop, session);
+                keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop(), session);
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
             consumer.acknowledgeCopies(budget.share());
         }
@@ -117,16 +117,16 @@ public final class SessionConsumers implements ConsumerOperations {
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);
         consumers.add(handle);
-        protocol.consumers++;
-        proxy.run(context.loop, () -> {
+        protocol.addConsumers(1);
+        proxy.run(context.loop(), () -> {
             Queue queue = proxy.queue();
             BrokerError locked = session.topology().checkLock(queue);
             BrokerError error = locked != null ? locked : queue.consumers().subscribe(consumer);
             if (error != null) {
-                queue.loop().send(context.loop, () -> {
+                queue.loop().send(context.loop(), () -> {
                     removeConsumer(handle);
                     handle.onReleased();
-                    response.failed(context.loop, error);
+                    response.failed(context.loop(), error);
                 });
             } else {
                 response.done(queue.loop(), handle);
@@ -145,7 +145,7 @@ public final class SessionConsumers implements ConsumerOperations {
 
     void removeConsumer(ConsumerProxy handle) {
         if (consumers.remove(handle)) {
-            protocol.consumers--;
+            protocol.addConsumers(-1);
         }
     }
 
@@ -176,7 +176,7 @@ public final class SessionConsumers implements ConsumerOperations {
                 name, "", settled, false, false, 0, false, 0,
                 session.isAdmin() ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
         QueueConsumer consumer = proxy.newConsumer(
-                once, new GetTarget(constraint, onAckTimeout, callback), context.loop, session);
+                once, new GetTarget(constraint, onAckTimeout, callback), context.loop(), session);
         if (settled || session.isAdmin()) {
             startGet(proxy, consumer, callback);
             return;
@@ -208,7 +208,7 @@ public final class SessionConsumers implements ConsumerOperations {
         CrossLoopCallback<@Nullable Delivery> response = session.crossLoop(withoutMessage);
         String name = consumer.spec().queue();
         boolean settled = consumer.isPresettled();
-        proxy.run(context.loop, () -> {
+        proxy.run(context.loop(), () -> {
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
                 response.failed(queue.loop(), host.noQueue(name));
@@ -246,7 +246,8 @@ public final class SessionConsumers implements ConsumerOperations {
     public QueueConsumer newTaker(String queue) {
         QueueConsumer taker = new QueueConsumer(
                 new ConsumerSpec(queue, "", false, false, false, 0, false, 0, Map.of()),
-                new GetTarget(null, _ -> {}, Callback.<@Nullable Delivery>of(_ -> {}, _ -> {})), context.loop, session);
+                new GetTarget(null, _ -> {}, Callback.<@Nullable Delivery>of(_ -> {}, _ -> {})), context.loop(),
+                session);
         taker.end();
         return taker;
     }
@@ -289,7 +290,7 @@ public final class SessionConsumers implements ConsumerOperations {
 
     @Override
     public ReplyAddress openReplyAddress(ConsumerTarget target) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         DirectReplyAddress address = DirectReplyAddress.open(session, registry, host.newName(), target);
         replyAddresses.add(address);
         return address;
@@ -316,7 +317,7 @@ public final class SessionConsumers implements ConsumerOperations {
         if (blocks != 0) {
             session.share(Resource.UNACKNOWLEDGED_MEMORY).acquire(blocks * REPLY_BLOCK_BYTES);
         }
-        context.memory.adjust(
+        context.memory().adjust(
                 deltaBytes, MemoryBudget.largePart(unwrittenReplyBytes) - MemoryBudget.largePart(before));
     }
 
@@ -327,14 +328,15 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         CrossLoopCallback<Boolean> response = session.crossLoop(callback);
-        int index = name.startsWith(ReplyAddress.PREFIX) ? DirectReplyAddress.loopOf(name, registry.peers.length) : -1;
+        int index =
+                name.startsWith(ReplyAddress.PREFIX) ? DirectReplyAddress.loopOf(name, registry.peers().length) : -1;
         if (index < 0) {
             callback.onSuccess(false);
             return;
         }
-        SessionRegistry target = registry.peers[index];
-        context.loop.send(target.context.loop,
-                () -> response.done(target.context.loop, target.replyAddresses.containsKey(name)));
+        SessionRegistry target = registry.peers()[index];
+        context.loop().send(target.context().loop(),
+                () -> response.done(target.context().loop(), target.replyAddresses().containsKey(name)));
     }
 
     void closeReplyAddresses() {

@@ -64,7 +64,7 @@ public final class SessionProducers
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
-    final ConnectionDiskState disk;
+    private final ConnectionDiskState disk;
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopContext context;
@@ -91,29 +91,34 @@ public final class SessionProducers
             Authorizer authorizer) {
         this.session = session;
         this.host = session.host();
-        this.context = registry.context;
+        this.context = registry.context();
         this.registry = registry;
         this.history = host.history(context);
         this.budget = budget;
         this.authorizer = authorizer;
-        this.routeCache = new RouteCache(registry.router, budget);
+        this.routeCache = new RouteCache(registry.router(), budget);
         this.pendingRoutes = new PendingRoutes(context, budget);
         this.listener = spec.listener();
-        this.input = context.memory.input().open(host.holder().user(spec.user().id()), this);
+        this.input = context.memory().input().open(host.holder().user(spec.user().id()), this);
         this.admission = new AdmissionController(
-                host, context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
+                host, context.loop(), context.counters(), context.memory(), context.metrics().blockedNanos(), session,
+                false);
         admission.chargeTo(input);
         admission.limitRatesWith(new SessionRateLimits(context, host, host.addressRates(), host.publishRate(), spec));
-        this.disk = new ConnectionDiskState(context.disk, host.diskAllowance, session.holder(),
+        this.disk = new ConnectionDiskState(context.disk(), host.diskAllowance(), session.holder(),
                 () -> blockedJournalBytes() + transactions().journalBytes());
         this.alarm = new SessionAlarmState(context, spec, session, this);
-        this.publisher = new PublishHandler(this, context, registry.spoolReader);
-        context.disk.add(disk);
+        this.publisher = new PublishHandler(this, context, registry.spoolReader());
+        context.disk().add(disk);
+    }
+
+    ConnectionDiskState disk() {
+        return disk;
     }
 
     @Override
     public Loop loop() {
-        return context.loop;
+        return context.loop();
     }
 
     @Override
@@ -145,14 +150,14 @@ public final class SessionProducers
     public void onMessageTooLarge() {
         long userLimit = session.principal().usage().messageBytes().get();
         long hostLimit = host.usage().messageBytes().get();
-        context.metrics.limitExceeded(
+        context.metrics().limitExceeded(
                 "message over the limit of " + Math.min(userLimit, hostLimit) + " bytes for '"
                         + (userLimit <= hostLimit ? session.user() : host.name()) + "', sent by " + session);
     }
 
     @Override
     public SessionTransactions transactions() {
-        return alarm.transactions;
+        return alarm.transactions();
     }
 
     SessionAlarmState alarm() {
@@ -181,28 +186,28 @@ public final class SessionProducers
     void refreshAlarm() {
         admission.onAlarmChanged();
         alarm.refresh();
-        publisher.spool.onAlarmChanged();
+        publisher.spool().onAlarmChanged();
     }
 
     @Override
     public boolean canParkOnDisk(long bodyBytes) {
-        return publisher.spool.hasCapacity(Math.max(bodyBytes, BodyStore.THRESHOLD_BYTES));
+        return publisher.spool().hasCapacity(Math.max(bodyBytes, BodyStore.THRESHOLD_BYTES));
     }
 
     @Override
     public boolean isDiskAllowanceLow() {
-        return publisher.spool.isAllowanceLow();
+        return publisher.spool().isAllowanceLow();
     }
 
     @Override
     public long transactionBytes() {
-        return alarm.transactions.memoryBytes();
+        return alarm.transactions().memoryBytes();
     }
 
     @Override
     public boolean transactionsExceedShare() {
-        return alarm.transactions.exceedsMemoryShare()
-                || (context.alarms.blocksAllProducers() && transactionBytes() > fairShareBytes());
+        return alarm.transactions().exceedsMemoryShare()
+                || (context.alarms().blocksAllProducers() && transactionBytes() > fairShareBytes());
     }
 
     @Override
@@ -212,7 +217,7 @@ public final class SessionProducers
 
     @Override
     public boolean isResourceAlarmActive() {
-        return context.alarms.isActive();
+        return context.alarms().isActive();
     }
 
     @Override
@@ -232,7 +237,7 @@ public final class SessionProducers
 
     @Override
     public @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         String key = Objects.requireNonNullElse(routingKey, "");
         return isReply(exchange, key) || ServiceNames.acceptsRequests(key) && !isAdmin()
                 && (exchange.isEmpty() || exchange.equals(AddressOperations.TOPIC_EXCHANGE))
@@ -264,7 +269,7 @@ public final class SessionProducers
 
     @Override
     public PublishResult publish(Message message, @Nullable Completion completion, @Nullable Producer producer) {
-        assert context.loop.isCurrent();
+        assert context.loop().isCurrent();
         if (isDirectReply(message)) {
             CreditReservation.spendUnreserved(producer);
             if (!hasValidReplyAddress(message)) {
@@ -300,7 +305,7 @@ public final class SessionProducers
             if (known instanceof RoutingResult route) {
                 RoutedPublish publish = onRouted(message, route, completion, producer);
                 publisher.publish(publish);
-                publish.endStep(context.loop);
+                publish.endStep(context.loop());
             } else {
                 publisher.onDropped(completion);
             }
@@ -309,9 +314,9 @@ public final class SessionProducers
 
     private RoutedPublish onRouted(
             Message message, RoutingResult route, @Nullable Completion completion, @Nullable Producer producer) {
-        context.counters.increment(Counter.PUBLISHED);
+        context.counters().increment(Counter.PUBLISHED);
         if (completion != null) {
-            completion.trackWith(context.metrics.confirmMetrics);
+            completion.trackWith(context.metrics().confirmMetrics());
         }
         if (producer != null) {
             producer.onRouted(route.size());
@@ -353,7 +358,7 @@ public final class SessionProducers
 
     private void submitRequest(Message message, @Nullable Completion completion, @Nullable Producer producer) {
         if (requests == null) {
-            requests = Objects.requireNonNull(registry.management).apply(session);
+            requests = Objects.requireNonNull(registry.management()).apply(session);
         }
         requests.submit(message, completion, producer);
     }
@@ -368,7 +373,7 @@ public final class SessionProducers
     @Override
     public ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
             ProducerCredits.Listener target) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         if (producer.credit() != null) {
             throw new IllegalStateException(producer.description() + " already has a credit reservation");
         }
@@ -406,14 +411,14 @@ public final class SessionProducers
             result = remote;
         }
         if (!(result instanceof RoutingResult route)) {
-            if (result == PublishResult.REQUEST && (isAdmin() || registry.management == null)) {
+            if (result == PublishResult.REQUEST && (isAdmin() || registry.management() == null)) {
                 return RoutingResult.EMPTY; // an operator's move must not turn stored messages into requests
             } else if (result == PublishRefusal.MATCHING_LIMIT) {
-                context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
+                context.metrics().limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
                         + host.name() + "' over the matching work limit, published by " + session);
             } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
-                context.metrics.limitExceeded("message for the missing divert target '"
-                        + registry.router.missingTarget() + "' in vhost '" + host.name() + "', published by "
+                context.metrics().limitExceeded("message for the missing divert target '"
+                        + registry.router().missingTarget() + "' in vhost '" + host.name() + "', published by "
                         + session);
             }
             return result;
@@ -422,7 +427,7 @@ public final class SessionProducers
             message.hiddenKeys(List.of()); // message memory does not count them
         }
         if (route.isDelayed() && message.notBeforeMillis() == 0) {
-            message.delay(context.loop.currentTimeMillis(), delayMillis(message.headers().get("x-delay")));
+            message.delay(context.loop().currentTimeMillis(), delayMillis(message.headers().get("x-delay")));
         }
         if (route.size() == 0 || tryEvaluateNow(route.isSelective() ? route.filterCost(properties) : 0)) {
             return completeRoute(message,
@@ -448,13 +453,13 @@ public final class SessionProducers
             message.makeDurable();
         }
         if (route.size() > 0 && message.duplicateId() != null) {
-            publisher.duplicates.scope(message, route, session.user());
+            publisher.duplicates().scope(message, route, session.user());
         }
         if (route.size() == 0 && countsUnrouted) {
             hadUnrouted = true;
-            context.metrics.onUnrouted(host.name(), session, message);
+            context.metrics().onUnrouted(host.name(), session, message);
         } else if (hadUnrouted) {
-            context.metrics.unroutedProducers.onRouted(host.name(), session, message);
+            context.metrics().unroutedProducers().onRouted(host.name(), session, message);
         }
         if (route.size() > 1) {
             budget.chargeFanOut(route.size());
@@ -538,7 +543,7 @@ public final class SessionProducers
 
     @Override
     public boolean hasValidReplyAddress(Message message) {
-        return DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length) >= 0;
+        return DirectReplyAddress.loopOf(message.routingKey(), registry.peers().length) >= 0;
     }
 
     @Override
@@ -547,16 +552,16 @@ public final class SessionProducers
             submitRequest(message, null, null);
             return;
         }
-        int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length);
-        context.counters.increment(Counter.PUBLISHED);
-        SessionRegistry target = registry.peers[index];
+        int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers().length);
+        context.counters().increment(Counter.PUBLISHED);
+        SessionRegistry target = registry.peers()[index];
         if (target == registry) {
             DirectReplyAddress.deliver(registry, message);
         } else {
-            context.crossLoop.onSent(target.context.loop, message.memoryBytes());
+            context.crossLoop().onSent(target.context().loop(), message.memoryBytes());
             message.retainBody();
-            context.loop.send(target.context.loop, () -> {
-                target.context.crossLoop.onReceived(context.crossLoop, message.memoryBytes());
+            context.loop().send(target.context().loop(), () -> {
+                target.context().crossLoop().onReceived(context.crossLoop(), message.memoryBytes());
                 DirectReplyAddress.deliver(target, message);
                 message.releaseBody();
             });
@@ -565,7 +570,7 @@ public final class SessionProducers
 
     @Override
     public boolean congested(Runnable resume) {
-        return publisher.spool.congested(resume) || context.crossLoop.congested(resume);
+        return publisher.spool().congested(resume) || context.crossLoop().congested(resume);
     }
 
     boolean hasPendingRoutes() {
@@ -573,18 +578,18 @@ public final class SessionProducers
     }
 
     long blockedJournalBytes() {
-        return publisher.spool.journalBytes();
+        return publisher.spool().journalBytes();
     }
 
     boolean awaitsJournal() {
-        return publisher.spool.awaitsJournal();
+        return publisher.spool().awaitsJournal();
     }
 
     @Override
     public void addBufferedBytes(long deltaBytes) {
         alarm.addBufferedBytes(deltaBytes);
         input.adjust(deltaBytes);
-        context.memory.adjust(deltaBytes);
+        context.memory().adjust(deltaBytes);
     }
 
     @Override
@@ -600,14 +605,14 @@ public final class SessionProducers
     @Override
     public int maxReadBytes() {
         // Each connection learns of congestion only from its own read, and there may be thousands in one iteration.
-        return context.crossLoop.isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
+        return context.crossLoop().isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
     }
 
     @Override
     public void spill() {
         listener.spillInput();
-        publisher.spool.write();
-        alarm.transactions.pageOutAll();
+        publisher.spool().write();
+        alarm.transactions().pageOutAll();
     }
 
     @Override
@@ -623,14 +628,14 @@ public final class SessionProducers
     @Override
     public long parkingLimitBytes() {
         // Most connections park nothing, so an equal share applies only when memory is short.
-        return context.memory.input().isTight() || context.memory.holders().isReserveLow()
+        return context.memory().input().isTight() || context.memory().holders().isReserveLow()
                 ? fairShareBytes()
-                : context.memory.fairShareBytes(1, false);
+                : context.memory().fairShareBytes(1, false);
     }
 
     @Override
     public long fairShareBytes() {
-        return context.memory.fairShareBytes(registry.sessions.size(), alarm.isBlocked());
+        return context.memory().fairShareBytes(registry.sessions().size(), alarm.isBlocked());
     }
 
     @Override
@@ -661,7 +666,7 @@ public final class SessionProducers
             Completion completion,
             Producer producer,
             boolean onCredit) {
-        context.counters.increment(Counter.PUBLISHED);
+        context.counters().increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         recordSend(message, route);
@@ -675,10 +680,10 @@ public final class SessionProducers
 
     @Override
     public void abortBlockedPublishes() {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         pendingRoutes.cancelAll();
         List.copyOf(credits).forEach(CreditReservation::close);
-        int dropped = publisher.spool.close() + admission.close();
+        int dropped = publisher.spool().close() + admission.close();
         if (dropped > 0) {
             registry.logDropped(session, dropped);
         }
@@ -692,7 +697,7 @@ public final class SessionProducers
             barrier.close();
         }
         input.close();
-        context.disk.remove(disk);
+        context.disk().remove(disk);
         if (requests != null) {
             requests.chargeIfClosed();
         }

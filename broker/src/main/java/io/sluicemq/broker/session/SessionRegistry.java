@@ -43,17 +43,16 @@ public final class SessionRegistry {
 
     private static final Logger LOG = LoggerFactory.getLogger(SessionRegistry.class);
 
-    final LoopContext context;
-    final Set<ServerSession> sessions = new LinkedHashSet<>();
-    final Map<String, DirectReplyAddress> replyAddresses = new HashMap<>();
-    final MessageRouter<QueueProxy> router = new MessageRouter<>();
+    private final LoopContext context;
+    private final Set<ServerSession> sessions = new LinkedHashSet<>();
+    private final Map<String, DirectReplyAddress> replyAddresses = new HashMap<>();
+    private final MessageRouter<QueueProxy> router = new MessageRouter<>();
 
     /** The registries of all loops, by loop index. */
-    final SessionRegistry[] peers;
+    private final SessionRegistry[] peers;
 
-    final SpoolReader spoolReader;
-    @Nullable
-    Function<ServerSession, ManagementRequests> management;
+    private final SpoolReader spoolReader;
+    private @Nullable Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
@@ -63,8 +62,37 @@ public final class SessionRegistry {
         this.spoolReader = new SpoolReader(context);
         this.credits = credits;
         this.peers = peers;
-        context.alarms.listener(this::refreshAlarms);
-        context.memory.holders().sessions(this::sampleMemory, this::addMemoryHolders, this::addDiskHolders);
+        context.alarms().listener(this::refreshAlarms);
+        context.memory().holders().sessions(this::sampleMemory, this::addMemoryHolders, this::addDiskHolders);
+    }
+
+    LoopContext context() {
+        return context;
+    }
+
+    Set<ServerSession> sessions() {
+        return sessions;
+    }
+
+    Map<String, DirectReplyAddress> replyAddresses() {
+        return replyAddresses;
+    }
+
+    MessageRouter<QueueProxy> router() {
+        return router;
+    }
+
+    SessionRegistry[] peers() {
+        return peers;
+    }
+
+    SpoolReader spoolReader() {
+        return spoolReader;
+    }
+
+    @Nullable
+    Function<ServerSession, ManagementRequests> management() {
+        return management;
     }
 
     private void sampleMemory(ObjLongConsumer<Holder> usage) {
@@ -87,7 +115,7 @@ public final class SessionRegistry {
         for (ServerSession session : sessions) {
             SessionProducers producers = session.producers();
             addTransactions(largest, session, producers.transactions().journalBytes());
-            largest.add(session.virtualHost(), producers.disk.uploadedBytes(),
+            largest.add(session.virtualHost(), producers.disk().uploadedBytes(),
                     () -> "connection " + session.label(), () -> "incomplete messages");
             largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session.label(),
                     () -> "blocked publishes");
@@ -117,7 +145,7 @@ public final class SessionRegistry {
     /** Opens a session after checking virtual host access, connection quotas and the client ID. */
     public void open(SessionSpec spec, VirtualHost host, Callback<BrokerSession> callback) {
         if (!spec.user().canAccess(spec.virtualHost())) {
-            context.metrics.accessDenied("access of user '" + spec.user().name() + "' to vhost '" + spec.virtualHost()
+            context.metrics().accessDenied("access of user '" + spec.user().name() + "' to vhost '" + spec.virtualHost()
                     + "' by " + spec.name());
             callback.onFailure(new BrokerError.AccessRefused(
                     spec.user().name(),
@@ -161,7 +189,7 @@ public final class SessionRegistry {
             acquired.onSuccess(null);
         } else {
             host.acquireClientId(
-                    context.loop, spec.identity(), spec.sole(), new CrossLoopCallback<>(context.loop, acquired));
+                    context.loop(), spec.identity(), spec.sole(), new CrossLoopCallback<>(context.loop(), acquired));
         }
     }
 
@@ -175,13 +203,13 @@ public final class SessionRegistry {
         host.placement().enter();
         SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         ServerSession session = new ServerSession(spec, host, this, budget);
-        session.detached = true;
+        session.setDetached(true);
         sessions.add(session);
         return session;
     }
 
     BrokerError limitReached(String resource, String owner, String virtualHost, long limit, Object session) {
-        context.metrics.limitExceeded(
+        context.metrics().limitExceeded(
                 "request by " + session + " over the limit of " + limit + " " + resource + " for '" + owner + "'");
         return new BrokerError.LimitReached(resource, owner, virtualHost, limit);
     }
@@ -206,7 +234,7 @@ public final class SessionRegistry {
 
     /** Rechecks the permissions of all sessions and then their consumers. May be called from any thread. */
     public CompletableFuture<?> accessChanged() {
-        Loop loop = context.loop;
+        Loop loop = context.loop();
         return BatchedLoopQuery.queryAll(loop, () -> sessions, BatchedLoopQuery.CONNECTIONS,
                 session -> BatchedLoopQuery.guarded(loop, session::accessChanged))
                 .thenCompose(consumers -> BatchedLoopQuery.query(
@@ -218,7 +246,7 @@ public final class SessionRegistry {
     public boolean forceClose(String name, AdminCaller caller, String reason) {
         for (ServerSession session : sessions) {
             if (session.isConnection(name)) {
-                context.metrics.events.emit(
+                context.metrics().events().emit(
                         BrokerEvent.Kind.CONNECTION_FORCED, session.virtualHost(), name,
                         caller.user().name() + " (" + caller.peer() + ") closed the connection: " + reason);
                 session.requestClose(reason);
@@ -229,7 +257,7 @@ public final class SessionRegistry {
     }
 
     void logDropped(ServerSession session, int messages) {
-        LogEvent.PARKED_MESSAGES_DROPPED.log(LOG, droppedLines, context.loop.nanoTime(),
+        LogEvent.PARKED_MESSAGES_DROPPED.log(LOG, droppedLines, context.loop().nanoTime(),
                 "Dropped {} blocked, unconfirmed messages because connection {} closed", messages, session);
     }
 }

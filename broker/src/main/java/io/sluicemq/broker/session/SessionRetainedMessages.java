@@ -42,7 +42,7 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
             return;
         }
         RetainedTopics topics = requireNonNull(store.queue().retained());
-        Loop there = store.home().loop;
+        Loop there = store.home().loop();
         QueueProxy subscriber = session.host().table().queue(queue);
         store.run(session.loop(), () -> topics.open(queue, bindingKey, from, cursor -> {
             LongConsumer start = backlogEnd -> {
@@ -57,7 +57,7 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
             // Each barrier lets a message that has reached one of the two queues reach the other.
             subscriber.run(there, () -> subscriber.home().afterAllLoops(() -> {
                 long backlogEnd = subscriber.queue().nextSequence();
-                store.run(subscriber.home().loop, () -> store.home().afterAllLoops(() -> start.accept(backlogEnd)));
+                store.run(subscriber.home().loop(), () -> store.home().afterAllLoops(() -> start.accept(backlogEnd)));
             }));
         }));
     }

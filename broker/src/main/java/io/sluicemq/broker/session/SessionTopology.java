@@ -93,7 +93,7 @@ public final class SessionTopology implements TopologyOperations {
             BiConsumer<TopologyWriter, CrossLoopCallback<@Nullable Void>> change) {
         if (!rejectIf(refusal, callback)) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.change(context.loop, topology -> change.accept(topology, response));
+            host.change(context.loop(), topology -> change.accept(topology, response));
         }
     }
 
@@ -123,14 +123,14 @@ public final class SessionTopology implements TopologyOperations {
         if (session.isAdmin()) {
             changeEverywhere(List.of(), List.of(spec), callback);
         } else {
-            context.loop.execute(() -> callback.onFailure(host.partition().refuseClient(kind, name, "deletions")));
+            context.loop().execute(() -> callback.onFailure(host.partition().refuseClient(kind, name, "deletions")));
         }
     }
 
     private void changeEverywhere(List<?> added, List<?> removed, Callback<@Nullable Void> callback) {
         var _ = host.partition().state().writer()
                 .change(TopologyDeclarations.of(host.name(), added), TopologyDeclarations.of(host.name(), removed))
-                .whenComplete((rejections, error) -> context.loop.execute(() -> {
+                .whenComplete((rejections, error) -> context.loop().execute(() -> {
                     if (error != null) {
                         Throwable cause = Objects.requireNonNullElse(error.getCause(), error);
                         callback.onFailure(new BrokerError.Unavailable(String.valueOf(cause.getMessage())));
@@ -168,7 +168,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void describeExchange(String name, Callback<ExchangeSpec> callback) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         if (!mayInspectExchange(name)) {
             callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, name));
@@ -254,14 +254,14 @@ public final class SessionTopology implements TopologyOperations {
             if (queue.ownership().is(Ownership.Kind.TEMPORARY) || queue.ownership().is(Ownership.Kind.ORDINARY)) {
                 bindings.addAll(host.table().bindingsToQueue(queue.spec().name()));
                 if (authorizer.declareOwnQueue(queue.spec()) != null) {
-                    queue.run(context.loop, queue.queue()::remove); // its arguments cannot change
+                    queue.run(context.loop(), queue.queue()::remove); // its arguments cannot change
                 }
             }
         }
         bindings.removeIf(binding -> authorizer.bindFrom(binding.source(), binding.routingKey()) == null);
         trackedBindings().filter(binding -> authorizer.bind(binding.toSpec()) != null).forEach(bindings::add);
         for (Binding binding : bindings) {
-            host.change(context.loop, topology -> topology.publishRemoval(host.table().unbind(binding)));
+            host.change(context.loop(), topology -> topology.publishRemoval(host.table().unbind(binding)));
         }
     }
 
@@ -292,7 +292,7 @@ public final class SessionTopology implements TopologyOperations {
     @Override
     public void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,
             Callback<BindingStatus> callback) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
     }
 
@@ -380,14 +380,14 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(mismatch == null ? e.error() : mismatch);
             return;
         }
-        host.change(context.loop,
+        host.change(context.loop(),
                 topology -> topology.declareQueue(session, queue, ownership, options, bound, response));
     }
 
     /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
     @Nullable
     QueueProxy accessibleQueue(String name, Callback<?> callback) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (proxy == null) {
             callback.onFailure(host.noQueue(name));
@@ -436,16 +436,16 @@ public final class SessionTopology implements TopologyOperations {
             };
             if (proxy.home() == context) {
                 // Run after work already sent to the queue, which the caller may have seen confirmed.
-                context.loop.execute(inspect);
+                context.loop().execute(inspect);
             } else {
-                proxy.run(context.loop, inspect);
+                proxy.run(context.loop(), inspect);
             }
         }
     }
 
     @Override
     public void describeQueue(String name, Callback<QueueSpec> callback) {
-        context.loop.assertCurrent();
+        context.loop().assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (checkInspectQueue(name) instanceof BrokerError refusal) {
             callback.onFailure(refusal);
@@ -513,7 +513,7 @@ public final class SessionTopology implements TopologyOperations {
         if (!rejectIf(authorizer.control(name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            proxy.run(context.loop, () -> proxy.pause(paused, response));
+            proxy.run(context.loop(), () -> proxy.pause(paused, response));
         }
     }
 }

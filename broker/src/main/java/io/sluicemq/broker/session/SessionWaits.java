@@ -39,9 +39,9 @@ final class SessionWaits {
             waits.remove(WaitReason.FULL_ADDRESS);
         }
         RoutingResult route = session.producers().alarm().route();
-        if ((context.journalBackpressure.hasWaitingWrites() || session.producers().awaitsJournal())
+        if ((context.journalBackpressure().hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
-                        || route.mustWaitForJournal(context.journalBackpressure, session.producers(), false))) {
+                        || route.mustWaitForJournal(context.journalBackpressure(), session.producers(), false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");
         }
         for (ConsumerProxy consumer : session.consumers().snapshot()) {
@@ -66,13 +66,13 @@ final class SessionWaits {
             case HANDSHAKE -> "the login";
             case PENDING_REQUESTS -> "an earlier request of the same connection";
             case OUTPUT -> "the client, which does not read its socket";
-            case CONGESTION -> "the publishes in flight from event loop " + context.loop.index();
+            case CONGESTION -> "the publishes in flight from event loop " + context.loop().index();
             case CONVERSION -> "the conversions of its virtual host, which use "
                     + session.host().share(Resource.CONVERSION_MEMORY).used() + " bytes of memory";
             case YIELDING ->
-                "the clients of event loop " + context.loop.index() + ", mostly " + context.time.largestHolder();
+                "the clients of event loop " + context.loop().index() + ", mostly " + context.time().largestHolder();
             case JOURNAL_CAPACITY, JOURNAL_SYNC, ALARM ->
-                Objects.requireNonNullElse(context.alarms.reason(), "the disk of the journal");
+                Objects.requireNonNullElse(context.alarms().reason(), "the disk of the journal");
             case REPLICATION -> "the cluster's followers or the leader's disk";
             case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);
             case RATE_LIMIT -> "the producers of " + latestQueues(session);

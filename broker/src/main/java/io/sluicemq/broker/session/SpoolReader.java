@@ -40,7 +40,7 @@ final class SpoolReader implements Callback<Message> {
     }
 
     private void continueLater() {
-        context.loop.execute(this::next);
+        context.loop().execute(this::next);
     }
 
     private void next() {
@@ -49,10 +49,10 @@ final class SpoolReader implements Callback<Message> {
         }
         if (admitted.isEmpty()) {
             busy = false;
-        } else if (context.journalBackpressure.isBehind()) {
-            context.journalBackpressure.awaitCapacity(this::continueLater, List.of(), this, false);
-        } else if (!context.crossLoop.congested(this::continueLater)) {
-            requireNonNull(admitted.element().batch()).load(context.bodies, this);
+        } else if (context.journalBackpressure().isBehind()) {
+            context.journalBackpressure().awaitCapacity(this::continueLater, List.of(), this, false);
+        } else if (!context.crossLoop().congested(this::continueLater)) {
+            requireNonNull(admitted.element().batch()).load(context.bodies(), this);
         }
     }
 

@@ -33,7 +33,7 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
     /** @param done runs once, when the will is enqueued, deferred or dropped */
     public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId,
             Runnable done) {
-        super(host.home().loop);
+        super(host.home().loop());
         session = registry.openDetached(new SessionSpec(host.name(), user, "will", "MQTT", "", clientId, false, this),
                 host);
         session.producers().deferBlockedPublishes(MAX_BLOCKED);
@@ -74,7 +74,7 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
         };
         if (session.producers().checkPublishAccess(will.exchange(), will.routingKey()) != null
                 || session.producers().publish(will, completion, this) instanceof PublishRefusal) {
-            session.context().counters.increment(Counter.DROPPED_WILLS);
+            session.context().counters().increment(Counter.DROPPED_WILLS);
         }
         completion.seal();
         if ((parkedMessages() == 0 && !session.producers().hasPendingRoutes())
@@ -84,7 +84,7 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
     }
 
     private void onCompleted(@Nullable BrokerError error) {
-        session.context().counters.add(Counter.DROPPED_WILLS, error == null ? 0 : 1);
+        session.context().counters().add(Counter.DROPPED_WILLS, error == null ? 0 : 1);
         session.loop().execute(this::close);
         if (done != null) {
             session.loop().execute(done);

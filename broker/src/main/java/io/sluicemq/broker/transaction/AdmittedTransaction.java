@@ -21,10 +21,10 @@ public final class AdmittedTransaction {
     private final List<PendingPublish> publishes;
 
     AdmittedTransaction(CommitRequest request) {
-        this.here = request.transaction.here;
+        this.here = request.transaction().here();
         this.request = request;
-        this.buffer = request.buffer;
-        this.publishes = request.all;
+        this.buffer = request.buffer();
+        this.publishes = request.all();
     }
 
     /** One queue's messages, and whether capacity is reserved for them in its account. */
@@ -62,18 +62,18 @@ public final class AdmittedTransaction {
     public void complete(boolean commit, SlicedTask task) {
         buffer.onCommitted(); // the queues own the records in either case
         if (commit) {
-            request.transferCapacity(here.loop);
+            request.transferCapacity(here.loop());
             task.forEach(publishes, publish -> publish.onCommitted(here));
             task.forEach(publishes, this::recordDuplicateId);
         } else {
-            request.release(here.loop, null);
+            request.release(here.loop(), null);
         }
         task.then(() -> buffer.releaseReplies(commit)).then(buffer::releaseBodies);
     }
 
     private void recordDuplicateId(PendingPublish publish) {
-        if (publish.duplicateId instanceof DuplicateId id) {
-            here.duplicateIds.cacheFor(id).add(id, publish.isJournaled());
+        if (publish.duplicateId() instanceof DuplicateId id) {
+            here.duplicateIds().cacheFor(id).add(id, publish.isJournaled());
             if (publish.isJournaled()) {
                 here.journal().append(id);
             }

@@ -46,13 +46,13 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private static final long[] NOTHING = {0, 0};
     private static final int MAX_REPORTED_MESSAGES = 64;
 
-    final LocalTransaction transaction;
-    final TransactionBuffer buffer;
-    final List<PendingPublish> all;
+    private final LocalTransaction transaction;
+    private final TransactionBuffer buffer;
+    private final List<PendingPublish> all;
     /** The publishes routed to each queue. */
-    final Map<QueueProxy, List<PendingPublish>> batches;
-    final List<PendingSettlement> acks;
-    final Callback<@Nullable Void> callback;
+    private final Map<QueueProxy, List<PendingPublish>> batches;
+    private final List<PendingSettlement> acks;
+    private final Callback<@Nullable Void> callback;
     private final LoopContext here;
     private final Map<CapacityAccount, long[]> exchanges;
     private boolean passedAlarms;
@@ -64,7 +64,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             Map<CapacityAccount, long[]> exchanges) {
         super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
         this.transaction = transaction;
-        this.here = transaction.here;
+        this.here = transaction.here();
         this.buffer = buffer;
         this.all = all;
         this.batches = batches;
@@ -73,12 +73,36 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         this.exchanges = exchanges;
     }
 
+    LocalTransaction transaction() {
+        return transaction;
+    }
+
+    TransactionBuffer buffer() {
+        return buffer;
+    }
+
+    List<PendingPublish> all() {
+        return all;
+    }
+
+    Map<QueueProxy, List<PendingPublish>> batches() {
+        return batches;
+    }
+
+    List<PendingSettlement> acks() {
+        return acks;
+    }
+
+    Callback<@Nullable Void> callback() {
+        return callback;
+    }
+
     static void submit(
             LocalTransaction transaction, TransactionBuffer buffer, List<PendingSettlement> acks,
             Callback<@Nullable Void> callback, long sinceNanos) {
-        AdmissionController admission = transaction.session.admission();
+        AdmissionController admission = transaction.session().admission();
         List<PendingPublish> all = buffer.seal();
-        all.forEach(publish -> publish.findAccounts(transaction.session.host()));
+        all.forEach(publish -> publish.findAccounts(transaction.session().host()));
         Map<QueueProxy, List<PendingPublish>> batches = buffer.batches(admission);
         admission.submit(
                 new CommitRequest(transaction, buffer, all, batches, acks, callback, demandByExchange(all)),
@@ -159,15 +183,15 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     /** A commit passes the alarms once, because a full policy may then change its messages. */
     @Override
     protected @Nullable BlockedReason blockingAlarm() {
-        BlockedReason alarm = passedAlarms || !here.alarms.isActive() || replacesWhatItConsumes()
+        BlockedReason alarm = passedAlarms || !here.alarms().isActive() || replacesWhatItConsumes()
                 ? null
-                : transaction.session.blockCommit(
+                : transaction.session().blockCommit(
                         RoutingResult.of(targets()), all.stream().anyMatch(PendingPublish::isJournaled));
         if (alarm == null) {
             passedAlarms = true;
             buffer.seal();
         } else {
-            buffer.unseal(error -> transaction.session.admission().reject(transaction, this, error));
+            buffer.unseal(error -> transaction.session().admission().reject(transaction, this, error));
         }
         return alarm;
     }
@@ -178,45 +202,46 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
      */
     private boolean replacesWhatItConsumes() {
         Predicate<QueueProxy> blocked =
-                each -> here.alarms.blocksAllProducers() || each.queue().alarm().blocksProducers()
-                        || (here.alarms.hasDiskShareAlarm() && each.queue().disk().isLimited());
+                each -> here.alarms().blocksAllProducers() || each.queue().alarm().blocksProducers()
+                        || (here.alarms().hasDiskShareAlarm() && each.queue().disk().isLimited());
         LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
                 .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
         LongSummaryStatistics removed = removedEntries().stream()
-                .filter(entry -> transaction.session.host().table()
+                .filter(entry -> transaction.session().host().table()
                         .queue(entry.owner().name()) instanceof QueueProxy source && blocked.test(source))
                 .mapToLong(QueueEntry::windowBytes).summaryStatistics();
         // On a full disk the new messages cannot be paged out, so their size counts too.
         return removed.getCount() > 0 && added.getCount() <= removed.getCount()
-                && (!here.alarms.hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
+                && (!here.alarms().hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
     }
 
     /** An operator's move can relieve an overload, so it is not limited. */
     @Override
     protected void addMessagesTo(RatePermit rates) {
-        if (!transaction.session.isAdmin()) {
-            all.forEach(each -> rates.add(each.messageOrProbe(), each.route.targets(), each.sizeBytes()));
+        if (!transaction.session().isAdmin()) {
+            all.forEach(each -> rates.add(each.messageOrProbe(), each.route().targets(), each.sizeBytes()));
         }
     }
 
     @Override
     protected boolean declines(AddressFullPolicy policy) {
-        return transaction.declined.contains(policy);
+        return transaction.declined().contains(policy);
     }
 
     @Override
     protected void onAdmitted() {
         for (QueueProxy target : targets()) {
             if (target.queue().kind() == QueueKind.DEFERRAL && target.queue().isRemoved()) {
-                release(here.loop, null);
+                release(here.loop(), null);
                 onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
                 return;
             }
         }
         for (PendingPublish publish : all) {
-            if (publish.exchange != null) {
+            if (publish.exchange() != null) {
                 publish.charge(
-                        publish.exchange.charge(publish.sizeBytes(), publish.memoryBytes(), publish.route.targets()));
+                        publish.exchange().charge(publish.sizeBytes(), publish.memoryBytes(),
+                                publish.route().targets()));
             }
         }
         reserveInQueues();
@@ -230,7 +255,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected void onBlockTimeout(CapacityAccount account) {
-        here.counters.increment(Counter.REFUSED_BY_POLICY);
+        here.counters().increment(Counter.REFUSED_BY_POLICY);
         account.recordRejected();
         onRejected(account.blockTimeoutError());
     }
@@ -238,7 +263,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     public @Nullable List<Message> messagesBlockedBy(CapacityAccount full) {
         List<PendingPublish> blocked = all.stream()
-                .filter(each -> PublishDeferrer.accounts(each.route, each.exchange).anyMatch(full::equals))
+                .filter(each -> PublishDeferrer.accounts(each.route(), each.exchange()).anyMatch(full::equals))
                 .toList();
         // A record names its queues.
         return blocked.stream().anyMatch(PendingPublish::hasRecord)
@@ -254,9 +279,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onCancelled() {
         buffer.discard();
-        here.counters.add(Counter.DROPPED_UNCONFIRMED, all.size());
+        here.counters().add(Counter.DROPPED_UNCONFIRMED, all.size());
         // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
-        here.loop.execute(() -> callback.onFailure(CANCELLED));
+        here.loop().execute(() -> callback.onFailure(CANCELLED));
     }
 
     /** A full queue with the drop policy receives none of the transaction's messages. */
@@ -264,11 +289,11 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected void onDropped(int target, CapacityAccount full) {
         QueueProxy queue = targets()[target];
         for (PendingPublish publish : requireNonNull(batches.remove(queue))) {
-            here.counters.increment(Counter.DROPPED_BY_POLICY);
+            here.counters().increment(Counter.DROPPED_BY_POLICY);
             full.recordDropped();
             drop(publish, queue::equals);
         }
-        all.removeIf(publish -> publish.route.size() == 0);
+        all.removeIf(publish -> publish.route().size() == 0);
         recountExchanges();
     }
 
@@ -276,12 +301,12 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected QueueProxy[] onDropped(CapacityAccount exchange) {
         for (PendingPublish publish : all) {
             if (publish.queuesIn(exchange) > 0) {
-                here.counters.increment(Counter.DROPPED_BY_POLICY);
+                here.counters().increment(Counter.DROPPED_BY_POLICY);
                 exchange.recordDropped();
                 drop(publish, target -> publish.countsAgainst(exchange, target));
             }
         }
-        all.removeIf(publish -> publish.route.size() == 0);
+        all.removeIf(publish -> publish.route().size() == 0);
         batches.forEach((queue, batch) -> batch.removeIf(publish -> publish.countsAgainst(exchange, queue)));
         batches.values().removeIf(List::isEmpty);
         recountExchanges();
@@ -289,9 +314,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
-        QueueProxy[] routed = publish.route.targets();
+        QueueProxy[] routed = publish.route().targets();
         publish.removeTargets(full, here);
-        transaction.session.host().history(here).onDropped(publish.historyId(), routed, publish.route.targets());
+        transaction.session().host().history(here).onDropped(publish.historyId(), routed, publish.route().targets());
     }
 
     /** Returns the records for each history's stream. Call once all bodies are journaled. */
@@ -310,8 +335,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private static Map<CapacityAccount, long[]> demandByExchange(List<PendingPublish> all) {
         Map<CapacityAccount, long[]> sums = new LinkedHashMap<>();
         for (PendingPublish publish : all) {
-            if (publish.exchange != null) {
-                for (CapacityAccount account : publish.exchange.all()) {
+            if (publish.exchange() != null) {
+                for (CapacityAccount account : publish.exchange().all()) {
                     long[] sum = sums.computeIfAbsent(account, _ -> new long[2]);
                     int queues = publish.queuesIn(account);
                     sum[0] += ExchangeUsageCharge.bytes(publish.sizeBytes(), queues);
@@ -326,16 +351,16 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     void withdraw(Collection<QueueProxy> promised, BrokerError error) {
         for (QueueProxy proxy : promised) {
             List<CommittedMessage> messages = messagesFor(proxy);
-            proxy.run(here.loop, () -> proxy.queue().withdraw(messages));
+            proxy.run(here.loop(), () -> proxy.queue().withdraw(messages));
         }
-        release(here.loop, null);
+        release(here.loop(), null);
         onRejected(error);
     }
 
     /** Reserves space in each queue whose length limit rejects overflow. */
     private void reserveInQueues() {
         List<QueueProxy> reserved = new ArrayList<>();
-        Completion reservations = Completion.of(here.loop, rejection -> {
+        Completion reservations = Completion.of(here.loop(), rejection -> {
             if (rejection != null) {
                 withdraw(reserved, rejection);
             } else {
@@ -348,17 +373,17 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             }
             List<CommittedMessage> messages = messagesFor(proxy);
             reservations.addPending();
-            proxy.run(here.loop, () -> {
+            proxy.run(here.loop(), () -> {
                 BrokerError error = proxy.queue().promise(messages);
                 if (error != null) {
                     if (error instanceof BrokerError.LimitReached) {
-                        proxy.home().counters.add(Counter.REFUSED_BY_POLICY, messages.size());
+                        proxy.home().counters().add(Counter.REFUSED_BY_POLICY, messages.size());
                         proxy.queue().account().recordRejected(messages.size());
                     }
-                    reservations.fail(proxy.home().loop, error);
+                    reservations.fail(proxy.home().loop(), error);
                 } else {
-                    proxy.home().loop.send(here.loop, () -> reserved.add(proxy));
-                    reservations.succeed(proxy.home().loop);
+                    proxy.home().loop().send(here.loop(), () -> reserved.add(proxy));
+                    reservations.succeed(proxy.home().loop());
                 }
             });
         }

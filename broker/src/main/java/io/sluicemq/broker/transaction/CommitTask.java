@@ -53,29 +53,29 @@ final class CommitTask implements Runnable {
 
     CommitTask(CommitRequest request) {
         this.request = request;
-        this.session = request.transaction.session;
-        this.here = request.transaction.here;
-        this.onAdmitted = request.transaction.onAdmitted;
+        this.session = request.transaction().session();
+        this.here = request.transaction().here();
+        this.onAdmitted = request.transaction().onAdmitted();
         this.ids = new TransactionIds(here, session.host().name());
-        this.all = request.all;
-        this.acks = request.acks;
-        this.done = new Completion(here.loop) {
+        this.all = request.all();
+        this.acks = request.acks();
+        this.done = new Completion(here.loop()) {
             @Override
             protected void complete(@Nullable BrokerError rejection) {
                 new SlicedTask(here).forEach(all, publish -> publish.onEnqueued(here)).then(() -> {
                     ids.release(true);
-                    request.buffer.releaseReplies(true);
-                    request.callback.onSuccess(null);
-                    request.buffer.releaseBodies();
+                    request.buffer().releaseReplies(true);
+                    request.callback().onSuccess(null);
+                    request.buffer().releaseBodies();
                 }).start();
             }
         };
     }
 
     void start() {
-        recordMillis = here.loop.currentTimeMillis();
+        recordMillis = here.loop().currentTimeMillis();
         SlicedTask task = session.transactions().commits().forEach(all, this::claim);
-        task.repeat(() -> !rejected && !here.journalBackpressure.hasWaitingWrites() && appendNext());
+        task.repeat(() -> !rejected && !here.journalBackpressure().hasWaitingWrites() && appendNext());
         if (onAdmitted == null) {
             acks.forEach(each -> task.forEach(each.deliveries(), delivery -> addToRecord(delivery, each.outcome())));
         }
@@ -83,9 +83,9 @@ final class CommitTask implements Runnable {
     }
 
     private void claim(PendingPublish publish) {
-        if (!rejected && publish.duplicateId != null) {
-            rejected = !ids.claim(publish.duplicateId, publish.isJournaled(),
-                    publish.route.targets()[0].queue().name(), this::reject);
+        if (!rejected && publish.duplicateId() != null) {
+            rejected = !ids.claim(publish.duplicateId(), publish.isJournaled(),
+                    publish.route().targets()[0].queue().name(), this::reject);
         }
     }
 
@@ -93,10 +93,10 @@ final class CommitTask implements Runnable {
         if (rejected) {
             return;
         }
-        if (here.journalBackpressure.hasWaitingWrites()
+        if (here.journalBackpressure().hasWaitingWrites()
                 && all.stream()
-                        .anyMatch(each -> each.route.mustWaitForJournal(here.journalBackpressure, session,
-                                each.durable))) {
+                        .anyMatch(each -> each.route().mustWaitForJournal(here.journalBackpressure(), session,
+                                each.durable()))) {
             awaitJournal();
         } else if (append()) {
             finish();
@@ -107,8 +107,8 @@ final class CommitTask implements Runnable {
 
     @Override
     public void run() {
-        if (onAdmitted == null && Math.abs(here.loop.currentTimeMillis() - recordMillis) > MAX_RECORD_AGE_MILLIS) {
-            recordMillis = here.loop.currentTimeMillis();
+        if (onAdmitted == null && Math.abs(here.loop().currentTimeMillis() - recordMillis) > MAX_RECORD_AGE_MILLIS) {
+            recordMillis = here.loop().currentTimeMillis();
             next = 0;
             published = new CommitRecord.Publishes();
             settled = new QueueUpdateRecord();
@@ -117,28 +117,29 @@ final class CommitTask implements Runnable {
         if (append()) {
             finish();
         } else if (!rejected) {
-            here.journalBackpressure.stillFull();
+            here.journalBackpressure().stillFull();
         }
     }
 
     private void awaitJournal() {
-        here.journalBackpressure.awaitCapacity(this, request.batches.keySet().stream().map(QueueProxy::queue).toList(),
+        here.journalBackpressure().awaitCapacity(this,
+                request.batches().keySet().stream().map(QueueProxy::queue).toList(),
                 session, true);
-        request.buffer.onAbort(this::abort);
+        request.buffer().onAbort(this::abort);
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
         session.onCommitAwaitsJournal(RoutingResult.of(request.targets()));
     }
 
     private void abort(BrokerError error) {
-        here.journalBackpressure.cancel(this);
+        here.journalBackpressure().cancel(this);
         reject(error);
         here.onJournalCapacity();
-        here.alarms.refreshSessions();
+        here.alarms().refreshSessions();
     }
 
     private void finish() {
         if (onAdmitted != null) {
-            request.buffer.onAbort(null);
+            request.buffer().onAbort(null);
             ids.release(false); // a branch may stay prepared for long, and must not delay other producers
             onAdmitted.accept(new AdmittedTransaction(request));
             return;
@@ -150,7 +151,7 @@ final class CommitTask implements Runnable {
     private void reject(BrokerError error) {
         rejected = true;
         ids.release(false);
-        request.withdraw(request.batches.keySet(), error);
+        request.withdraw(request.batches().keySet(), error);
     }
 
     /** Journals the commit; returns false if the journal is full or the commit was rejected. */
@@ -209,14 +210,14 @@ final class CommitTask implements Runnable {
     private void apply() {
         SlicedTask task = session.transactions().commits();
         // Messages that wait for their slice still count as the transaction's memory.
-        boolean waits = task.hasSteps() || request.buffer.queueEntries() > SlicedTask.SLICE;
+        boolean waits = task.hasSteps() || request.buffer().queueEntries() > SlicedTask.SLICE;
         if (waits) {
-            request.buffer.onAbort(null);
+            request.buffer().onAbort(null);
         } else {
-            request.buffer.onCommitted();
+            request.buffer().onCommitted();
         }
         ids.onCommitted();
-        request.transferCapacity(here.loop);
+        request.transferCapacity(here.loop());
         task.forEach(all, publish -> publish.onCommitted(here));
         for (int i = 0; i < request.targets().length; i++) {
             QueueProxy proxy = request.targets()[i];
@@ -231,23 +232,23 @@ final class CommitTask implements Runnable {
             task.forEach(settlement.deliveries(), delivery -> settle(delivery, settlement.outcome()));
         }
         if (waits) {
-            task.then(request.buffer::onCommitted);
+            task.then(request.buffer()::onCommitted);
         }
         task.then(done::seal).start();
     }
 
     private void enqueue(QueueProxy proxy, List<CommittedMessage> messages, boolean reserved) {
         done.addPending();
-        proxy.run(here.loop, () -> {
+        proxy.run(here.loop(), () -> {
             proxy.queue().enqueuePromised(messages, reserved);
-            proxy.home().memory.holders().onEnqueued(proxy.queue());
-            done.succeed(proxy.home().loop);
+            proxy.home().memory().holders().onEnqueued(proxy.queue());
+            done.succeed(proxy.home().loop());
         });
     }
 
     private void settle(Delivery delivery, Delivery.Outcome outcome) {
         if (outcome.isFinal() && isJournaled(delivery)) {
-            ((QueueEntry) delivery.origin()).settleCommitted(here.loop, outcome);
+            ((QueueEntry) delivery.origin()).settleCommitted(here.loop(), outcome);
             return;
         }
         if (outcome == Delivery.Outcome.REJECTED && delivery.origin() instanceof QueueEntry entry) {

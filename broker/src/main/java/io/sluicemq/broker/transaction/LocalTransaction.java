@@ -84,8 +84,8 @@ public final class LocalTransaction implements Transaction {
         void sendDirectReply(Message message);
     }
 
-    final Owner session;
-    final LoopContext here;
+    private final Owner session;
+    private final LoopContext here;
     private final TransactionIdleTimer idleTimer;
     private final UncommittedDeliveries acknowledged;
     private TransactionBuffer uncommitted;
@@ -93,24 +93,40 @@ public final class LocalTransaction implements Transaction {
     /** The latest publish if its route is not known yet, which a commit or rollback must follow. */
     private @Nullable PendingPublishResult routing;
     /** Set if an XA branch takes over the admitted commit. */
-    @Nullable
-    Consumer<AdmittedTransaction> onAdmitted;
+    private @Nullable Consumer<AdmittedTransaction> onAdmitted;
 
     /** The policies under which a full address fails the commit instead. */
-    Set<AddressFullPolicy> declined = Set.of();
+    private Set<AddressFullPolicy> declined = Set.of();
 
     private List<PendingSettlement> settlements = new ArrayList<>();
 
     public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
         this.here = here;
         this.session = session;
-        this.acknowledged = new UncommittedDeliveries(here.loop);
+        this.acknowledged = new UncommittedDeliveries(here.loop());
         this.uncommitted = new TransactionBuffer(session, here);
-        this.idleTimer = new TransactionIdleTimer(session, here.loop, () -> {
+        this.idleTimer = new TransactionIdleTimer(session, here.loop(), () -> {
             long millis = session.transactionTimeoutMillis();
             uncommitted.abort("idle milliseconds in a transaction", "limits.transaction-timeout", millis);
             onTimeout.accept("transaction timed out after " + millis + " ms of inactivity and was rolled back");
         });
+    }
+
+    Owner session() {
+        return session;
+    }
+
+    LoopContext here() {
+        return here;
+    }
+
+    @Nullable
+    Consumer<AdmittedTransaction> onAdmitted() {
+        return onAdmitted;
+    }
+
+    Set<AddressFullPolicy> declined() {
+        return declined;
     }
 
     @Override
@@ -237,7 +253,7 @@ public final class LocalTransaction implements Transaction {
                 buffer.discard();
                 callback.onFailure(deleted);
             } else {
-                CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
+                CommitRequest.submit(this, buffer, acks, callback, here.loop().nanoTime());
             }
         });
     }

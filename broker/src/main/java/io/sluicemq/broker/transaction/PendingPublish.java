@@ -39,17 +39,16 @@ import org.jspecify.annotations.Nullable;
 final class PendingPublish implements CommittedMessage {
 
     /** The accounts of its topics or exchanges, or null. */
-    @Nullable
-    MulticastAccounts exchange;
-    RoutingResult route;
+    private @Nullable MulticastAccounts exchange;
+    private RoutingResult route;
     private final String exchangeName;
     private final String routingKey;
     private boolean deferred;
     private final Metadata metadata;
     private final int memoryBytes;
-    final boolean durable;
+    private final boolean durable;
     /** The application's duplicate ID, or null. A client library never resends a committed transaction. */
-    final @Nullable DuplicateId duplicateId;
+    private final @Nullable DuplicateId duplicateId;
 
     private final @Nullable HistoryId historyId;
 
@@ -78,6 +77,24 @@ final class PendingPublish implements CommittedMessage {
         if (message.chunks() instanceof ChunkedBody body) {
             charge(new BodyCharge(body, null));
         }
+    }
+
+    @Nullable
+    MulticastAccounts exchange() {
+        return exchange;
+    }
+
+    RoutingResult route() {
+        return route;
+    }
+
+    boolean durable() {
+        return durable;
+    }
+
+    @Nullable
+    DuplicateId duplicateId() {
+        return duplicateId;
     }
 
     @Override
@@ -232,17 +249,17 @@ final class PendingPublish implements CommittedMessage {
 
     /** Call before the queues receive the message. */
     void onCommitted(LoopContext here) {
-        here.counters.add(Counter.PUBLISHED, route.size());
+        here.counters().add(Counter.PUBLISHED, route.size());
         if (charge instanceof BodyCharge held) {
             held.retain(route.size());
         }
         if (message != null) {
             if (bodyPosition == BrokerJournal.NONE) {
-                message.published(here.loop.currentTimeMillis());
+                message.published(here.loop().currentTimeMillis());
             }
             if (route.size() > 1) {
                 message.share(new SharedMessageState(route.targets()));
-                here.memory.charge(memoryBytes);
+                here.memory().charge(memoryBytes);
             }
         }
     }

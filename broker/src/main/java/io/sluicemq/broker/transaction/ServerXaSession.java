@@ -31,10 +31,10 @@ public final class ServerXaSession implements XaSession {
     /** The state of a closed session and its connection, which its participants keep reachable. */
     private static final long CLOSED_SESSION_BYTES = 4096;
 
-    final XaBranchRegistry registry;
-    final LocalTransaction.Owner owner;
-    final LoopContext here;
-    final String user;
+    private final XaBranchRegistry registry;
+    private final LocalTransaction.Owner owner;
+    private final LoopContext here;
+    private final String user;
     private final ConnectionMemory memory;
     /** Why no branch may start, or null. */
     private final BrokerError.@Nullable NotAllowed unsupported;
@@ -55,6 +55,22 @@ public final class ServerXaSession implements XaSession {
         this.user = user;
     }
 
+    XaBranchRegistry registry() {
+        return registry;
+    }
+
+    LocalTransaction.Owner owner() {
+        return owner;
+    }
+
+    LoopContext here() {
+        return here;
+    }
+
+    String user() {
+        return user;
+    }
+
     @Override
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
         if (isRefused(callback)) {
@@ -67,7 +83,7 @@ public final class ServerXaSession implements XaSession {
         }
         XaParticipant participant = existing != null ? existing : new XaParticipant(this, xid);
         participants.put(xid, participant);
-        participant.associations++;
+        participant.addAssociations(1);
         XaId previous = current;
         current = xid;
         Consumer<XaResult> reply = reply(result -> {
@@ -87,7 +103,7 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void end(XaId xid, EndMode mode, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
-        if (participant != null && participant.associations > 0) {
+        if (participant != null && participant.associations() > 0) {
             dissociate(participant);
             participant.onEnded();
         }
@@ -102,16 +118,16 @@ public final class ServerXaSession implements XaSession {
     }
 
     private void dissociate(XaParticipant participant) {
-        participant.associations = Math.max(0, participant.associations - 1);
-        if (participant.associations == 0 && participant.xid.equals(current)) {
+        participant.setAssociations(Math.max(0, participant.associations() - 1));
+        if (participant.associations() == 0 && participant.xid().equals(current)) {
             current = null;
         }
         removeIfUnused(participant);
     }
 
     void removeIfUnused(XaParticipant participant) {
-        if (participant.associations == 0 && participant.isCompleted()
-                && participants.remove(participant.xid, participant) && !closed) {
+        if (participant.associations() == 0 && participant.isCompleted()
+                && participants.remove(participant.xid(), participant) && !closed) {
             memory.adjust(-PARTICIPANT_BYTES);
         }
     }
@@ -123,7 +139,7 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public boolean isAssociated(@Nullable XaId xid) {
-        return participants.get(xid) instanceof XaParticipant participant && participant.associations > 0;
+        return participants.get(xid) instanceof XaParticipant participant && participant.associations() > 0;
     }
 
     @Override
@@ -152,7 +168,7 @@ public final class ServerXaSession implements XaSession {
     /** Returns null, and fails the branch, unless it accepts work from this session. */
     private @Nullable XaParticipant openParticipant(XaId xid) {
         XaParticipant participant = participants.get(xid);
-        if (participant != null && participant.associations > 0 && participant.isOpen()) {
+        if (participant != null && participant.associations() > 0 && participant.isOpen()) {
             return participant;
         }
         fail(xid, "it received work outside start and end");
@@ -177,7 +193,7 @@ public final class ServerXaSession implements XaSession {
                     branch.abort(XaResult.Code.XA_RBROLLBACK, "its client reconnected before it was prepared");
                 }
             } else if (durable) {
-                registry.home.whenDurable(() -> reply(callback).accept(false));
+                registry.home().whenDurable(() -> reply(callback).accept(false));
             } else {
                 reply(callback).accept(false);
             }
@@ -187,7 +203,7 @@ public final class ServerXaSession implements XaSession {
     /** Runs an action on the resource manager's loop if the participant still belongs to a branch. */
     void withBranch(XaParticipant participant, Consumer<XaBranch> action) {
         registry.execute(() -> {
-            if (registry.find(participant.xid, user) instanceof XaBranch branch && branch.includes(participant)) {
+            if (registry.find(participant.xid(), user) instanceof XaBranch branch && branch.includes(participant)) {
                 action.accept(branch);
             }
         });
@@ -222,7 +238,7 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void rollback(XaId xid, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
-        while (participant != null && participant.associations > 0) {
+        while (participant != null && participant.associations() > 0) {
             dissociate(participant);
         }
         fail(xid, "the client requested it"); // ends a prepare that waits for capacity
@@ -239,7 +255,7 @@ public final class ServerXaSession implements XaSession {
         registry.execute(() -> {
             // A transaction manager discards its decision for a branch that is absent, so the absence must be durable.
             List<XaId> branches = registry.inDoubt(user);
-            registry.home.whenDurable(() -> reply(callback).accept(branches));
+            registry.home().whenDurable(() -> reply(callback).accept(branches));
         });
     }
 
@@ -273,6 +289,6 @@ public final class ServerXaSession implements XaSession {
     }
 
     private <T> Consumer<T> reply(Consumer<T> callback) {
-        return result -> here.loop.execute(() -> callback.accept(result));
+        return result -> here.loop().execute(() -> callback.accept(result));
     }
 }

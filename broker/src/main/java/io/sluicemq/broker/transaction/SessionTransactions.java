@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionTransactions {
 
-    final ConnectionDiskState disk;
+    private final ConnectionDiskState disk;
     private final LoopContext here;
     private final Holder holder;
     private final Runnable onWithinShare;
@@ -30,6 +30,10 @@ public final class SessionTransactions {
         this.holder = holder;
         this.disk = disk;
         this.onWithinShare = onWithinShare;
+    }
+
+    ConnectionDiskState disk() {
+        return disk;
     }
 
     /** Returns the task that applies the session's commits in order. */
@@ -55,8 +59,8 @@ public final class SessionTransactions {
         if (exceeded && !exceedsMemoryShare()) {
             onWithinShare.run();
         }
-        here.memory.budget().transactionBytes().add(deltaBytes);
-        here.memory.adjust(deltaBytes, largeDeltaBytes);
+        here.memory().budget().transactionBytes().add(deltaBytes);
+        here.memory().adjust(deltaBytes, largeDeltaBytes);
     }
 
     /** Returns the number of transactions that contain messages. */
@@ -75,8 +79,8 @@ public final class SessionTransactions {
 
     /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
     public boolean exceedsMemoryShare() {
-        return here.alarms.hasMemoryAlarm() && memoryBytes > 0
-                && memoryBytes - largeMemoryBytes > here.memory.holders().transactionShareBytes(holder);
+        return here.alarms().hasMemoryAlarm() && memoryBytes > 0
+                && memoryBytes - largeMemoryBytes > here.memory().holders().transactionShareBytes(holder);
     }
 
     /** Pages out the transactions that grew while more memory was available. */
@@ -91,12 +95,12 @@ public final class SessionTransactions {
 
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
     public void abortHolders() {
-        long significantBytes = here.memory.budget().limits().significantTransactionBytes();
+        long significantBytes = here.memory().budget().limits().significantTransactionBytes();
         boolean holdsMemory = exceedsMemoryShare()
-                || (here.alarms.hasMemoryAlarm()
-                        && here.memory.budget().transactionBytes().sum() > significantBytes);
+                || (here.alarms().hasMemoryAlarm()
+                        && here.memory().budget().transactionBytes().sum() > significantBytes);
         for (TransactionBuffer buffer : List.copyOf(buffers)) {
-            if ((here.alarms.hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
+            if ((here.alarms().hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
                 buffer.abort(Resource.DISK);
             } else if (holdsMemory) {
                 buffer.abort(Resource.MESSAGE_MEMORY);

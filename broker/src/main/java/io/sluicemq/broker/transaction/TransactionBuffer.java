@@ -82,26 +82,26 @@ final class TransactionBuffer {
 
     void add(PendingPublish publish) {
         if (failure != null) {
-            here.counters.increment(Counter.REFUSED_BY_POLICY);
+            here.counters().increment(Counter.REFUSED_BY_POLICY);
             session.host().history(here).onRefused(publish.historyId(), failure);
             return;
         }
         publish.storeIn(session.host().history(here));
         publishes.add(publish);
         addToBatches(publish);
-        queueEntries += publish.route.size();
+        queueEntries += publish.route().size();
         pageableBytes += publish.residentBytes();
         grow(publish.residentMessage(), publish.residentBytes());
         pageOutExcess();
         if (failure == null && !session.isAdmin() && isLarge(sizeBytes)
-                && session.transactions().disk.checkUnfinished(sizeBytes) instanceof BrokerError error) {
-            here.metrics.limitExceeded("transaction of " + session + " over the limit of its virtual host");
+                && session.transactions().disk().checkUnfinished(sizeBytes) instanceof BrokerError error) {
+            here.metrics().limitExceeded("transaction of " + session + " over the limit of its virtual host");
             fail(error);
         }
     }
 
     private void addToBatches(PendingPublish publish) {
-        for (QueueProxy target : publish.route.targets()) {
+        for (QueueProxy target : publish.route().targets()) {
             batches.computeIfAbsent(target, _ -> new ArrayList<>()).add(publish);
         }
     }
@@ -171,7 +171,7 @@ final class TransactionBuffer {
     private void addPagedBytes(long deltaBytes) {
         if (deltaBytes != 0) {
             pagedBytes += deltaBytes;
-            session.transactions().disk.addUnfinishedBytes(deltaBytes);
+            session.transactions().disk().addUnfinishedBytes(deltaBytes);
         }
     }
 
@@ -183,7 +183,7 @@ final class TransactionBuffer {
         if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
             // A waiting write pauses the producer until the journal has caught up.
             awaitingJournal = true;
-            here.journalBackpressure.awaitCapacity(this::retryPageOut, List.of(), session, true);
+            here.journalBackpressure().awaitCapacity(this::retryPageOut, List.of(), session, true);
         }
         updateInput();
     }
@@ -222,12 +222,12 @@ final class TransactionBuffer {
 
     private long maxResidentBytes() {
         return Math.min(
-                here.memory.budget().limits().residentTransactionBytes(),
-                here.memory.isTight() ? MAX_RESIDENT_BYTES_WHEN_TIGHT : MAX_RESIDENT_BYTES);
+                here.memory().budget().limits().residentTransactionBytes(),
+                here.memory().isTight() ? MAX_RESIDENT_BYTES_WHEN_TIGHT : MAX_RESIDENT_BYTES);
     }
 
     private boolean canPage() {
-        return !sealed && !here.alarms.hasDiskAlarm() && !session.transactions().disk.isLimited();
+        return !sealed && !here.alarms().hasDiskAlarm() && !session.transactions().disk().isLimited();
     }
 
     /** Returns false if the rest must wait for journal capacity. */
@@ -235,7 +235,7 @@ final class TransactionBuffer {
         while (nextToPage < publishes.size() && canPage()) {
             PendingPublish publish = publishes.get(nextToPage);
             int bytes = publish.memoryBytes();
-            boolean fits = here.journal().fits(publish.residentMessage(), publish.route.size() + 1);
+            boolean fits = here.journal().fits(publish.residentMessage(), publish.route().size() + 1);
             if (fits && !publish.pageOut(here.journal())) {
                 return false;
             }
@@ -243,11 +243,11 @@ final class TransactionBuffer {
             pageableBytes -= publish.residentBytes();
             if (fits) {
                 addPagedBytes(Math.min(bytes, publish.sizeBytes()));
-                here.counters.increment(Counter.PAGED_OUT);
-                here.counters.add(Counter.PAGED_OUT_BYTES, bytes);
-                long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route.size()
+                here.counters().increment(Counter.PAGED_OUT);
+                here.counters().add(Counter.PAGED_OUT_BYTES, bytes);
+                long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route().size()
                         + (publish.historyId() == null ? 0 : HISTORY_BYTES)
-                        + (publish.duplicateId == null ? 0 : DUPLICATE_ID_BYTES);
+                        + (publish.duplicateId() == null ? 0 : DUPLICATE_ID_BYTES);
                 adjustMemory(remaining - publish.residentBytes(), -MemoryBudget.largePart(bytes));
             }
         }
@@ -258,7 +258,7 @@ final class TransactionBuffer {
         awaitingJournal = !pageOut();
         updateInput();
         if (awaitingJournal) {
-            here.journalBackpressure.stillFull();
+            here.journalBackpressure().stillFull();
         }
     }
 
@@ -271,7 +271,7 @@ final class TransactionBuffer {
             fail("queue entries in a transaction", "commit", MAX_QUEUE_ENTRIES);
             return;
         }
-        if (here.alarms.hasDiskShareAlarm() && session.transactions().disk.isLimited()
+        if (here.alarms().hasDiskShareAlarm() && session.transactions().disk().isLimited()
                 && pageableBytes > MAX_RESIDENT_BYTES) {
             // The commit would write the rest beyond the connection's share.
             failOverloaded(Resource.DISK);
@@ -286,7 +286,7 @@ final class TransactionBuffer {
         } else if (unpageable > share().maxLimit()) {
             fail("bytes of memory in open transactions", "limits.message-memory", share().maxLimit());
         } else {
-            fail(here.metrics.overloaded(share(), "transaction of " + session));
+            fail(here.metrics().overloaded(share(), "transaction of " + session));
         }
     }
 
@@ -296,7 +296,7 @@ final class TransactionBuffer {
 
     /** Returns false if the transaction has ended, or its commit waits for something other than an alarm. */
     private boolean canAbort() {
-        return !sealed || (abortCommit != null && here.alarms.hasDiskAlarm());
+        return !sealed || (abortCommit != null && here.alarms().hasDiskAlarm());
     }
 
     void abort(String resource, String setting, long limit) {
@@ -313,18 +313,18 @@ final class TransactionBuffer {
     }
 
     private void failOverloaded(Resource exhausted) {
-        here.metrics.limitExceeded("transaction of " + session + " during an alarm for " + exhausted.description());
+        here.metrics().limitExceeded("transaction of " + session + " during an alarm for " + exhausted.description());
         fail(new BrokerError.Overloaded(exhausted, share().holder()));
     }
 
     private void fail(String resource, String setting, long limit) {
-        here.metrics.limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
+        here.metrics().limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
         fail(new BrokerError.LimitReached(resource, setting, session.host().name(), limit));
     }
 
     void fail(BrokerError error) {
         failure = error;
-        here.counters.add(Counter.REFUSED_BY_POLICY, publishes.size());
+        here.counters().add(Counter.REFUSED_BY_POLICY, publishes.size());
         if (abortCommit == null) {
             discard();
         } else {
@@ -341,7 +341,7 @@ final class TransactionBuffer {
         for (var batch : batches.entrySet()) {
             QueueProxy target = batch.getKey();
             if (target.queue().isRemoved() && outlivesConsumers(target) && batch.getValue().stream().anyMatch(
-                    publish -> Arrays.stream(publish.route.targets()).allMatch(each -> each.queue().isRemoved()))) {
+                    publish -> Arrays.stream(publish.route().targets()).allMatch(each -> each.queue().isRemoved()))) {
                 return new BrokerError.NotFound(BrokerError.Kind.QUEUE, target.queue().name(), session.host().name());
             }
         }
@@ -387,7 +387,7 @@ final class TransactionBuffer {
             int count = 0;
             while (count < max && remaining.hasNext()) {
                 PendingPublish publish = remaining.next();
-                count += publish.route.size();
+                count += publish.route().size();
                 session.host().history(here).onDiscarded(publish.historyId(), "", "the transaction was rolled back");
                 publish.discard(here);
             }
@@ -398,7 +398,7 @@ final class TransactionBuffer {
     /** Releases the messages' memory; their records now belong to the queues. {@link #releaseReplies} must follow. */
     void onCommitted() {
         retained.forEach(Runnable::run);
-        replies.forEach(reply -> here.memory.charge(reply.memoryBytes()));
+        replies.forEach(reply -> here.memory().charge(reply.memoryBytes()));
         releaseMemory();
     }
 
@@ -408,7 +408,7 @@ final class TransactionBuffer {
             if (send) {
                 session.sendDirectReply(reply);
             }
-            here.memory.release(reply.memoryBytes());
+            here.memory().release(reply.memoryBytes());
         }
         replies.clear();
     }

@@ -52,8 +52,8 @@ final class XaBranch {
     /** How long the broker remembers why it rolled a branch back. Afterwards the branch is unknown. */
     private static final long FAILURE_RETENTION_MILLIS = TimeUnit.MINUTES.toMillis(5);
 
-    final XaId xid;
-    final String user;
+    private final XaId xid;
+    private final String user;
 
     private final XaBranchRegistry registry;
     private final LoopContext home;
@@ -92,14 +92,22 @@ final class XaBranch {
 
     XaBranch(XaBranchRegistry registry, long number, XaId xid, String user, long startedMillis) {
         this.registry = registry;
-        this.home = registry.home;
-        this.timer = new OneShotTimer(home.loop);
+        this.home = registry.home();
+        this.timer = new OneShotTimer(home.loop());
         this.number = number;
         this.xid = xid;
         this.user = user;
         this.startedMillis = startedMillis;
-        this.startedNanos = home.loop.nanoTime()
-                - TimeUnit.MILLISECONDS.toNanos(Math.max(0, home.loop.currentTimeMillis() - startedMillis));
+        this.startedNanos = home.loop().nanoTime()
+                - TimeUnit.MILLISECONDS.toNanos(Math.max(0, home.loop().currentTimeMillis() - startedMillis));
+    }
+
+    XaId xid() {
+        return xid;
+    }
+
+    String user() {
+        return user;
     }
 
     /** Continues from a recovered state, completing an outcome that the queues had not all applied. */
@@ -200,12 +208,12 @@ final class XaBranch {
         }
         failure = new XaResult(code, "branch " + xid + " was rolled back because " + reason);
         if (code == Code.XA_RBTIMEOUT) {
-            home.counters.increment(Counter.XA_TIMEOUTS);
-            home.metrics.limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
+            home.counters().increment(Counter.XA_TIMEOUTS);
+            home.metrics().limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
         }
         timer.cancel();
         if (busy) {
-            participants.keySet().forEach(each -> each.loop.execute(each::cancelPrepare));
+            participants.keySet().forEach(each -> each.loop().execute(each::cancelPrepare));
         } else {
             discardWork(() -> {});
         }
@@ -230,7 +238,7 @@ final class XaBranch {
             reply.accept(invalid(onePhase ? "commit in one phase" : "prepare"));
         } else {
             busy = true;
-            Completion all = Completion.of(home.loop, _ -> onHeld(onePhase, reply));
+            Completion all = Completion.of(home.loop(), _ -> onHeld(onePhase, reply));
             if (registry.chargeReserve(user) instanceof BrokerError error) {
                 abort(Code.XA_RBROLLBACK, XaParticipant.describe(error));
             } else {
@@ -242,22 +250,22 @@ final class XaBranch {
 
     private void prepare(XaParticipant participant, boolean onePhase, Completion all) {
         all.addPending();
-        participant.loop.execute(() -> participant.prepare(
+        participant.loop().execute(() -> participant.prepare(
                 number,
                 onePhase,
                 holdings -> registry.execute(() -> {
                     long bytes = add(holdings);
-                    home.reserve.acquire(registry.memory.holder().user(user),
+                    home.reserve().acquire(registry.memory().holder().user(user),
                             ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
                     messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
                         abort(Code.XA_RBROLLBACK, registry.memoryLimitText(user));
                     }
-                    all.succeed(home.loop);
+                    all.succeed(home.loop());
                 }),
                 reason -> registry.execute(() -> {
                     abort(Code.XA_RBROLLBACK, reason);
-                    all.succeed(home.loop);
+                    all.succeed(home.loop());
                 })));
     }
 
@@ -305,9 +313,9 @@ final class XaBranch {
     /** Applies the outcome that a transaction manager or an operator chose. A rollback must follow {@link #abort}. */
     void complete(State outcome, Consumer<XaResult> reply) {
         if (state == State.PREPARED) {
-            home.counters.add(Counter.XA_HEURISTICS, outcome.isHeuristic() ? 1 : 0);
+            home.counters().add(Counter.XA_HEURISTICS, outcome.isHeuristic() ? 1 : 0);
             if (restored && directReplies > 0 && outcome.commits()) {
-                home.counters.add(Counter.DROPPED_REPLIES, directReplies);
+                home.counters().add(Counter.DROPPED_REPLIES, directReplies);
                 LogEvent.XA_REPLIES_DROPPED.log(LOG, "Dropped {} direct replies of branch {}: a restart disconnected"
                         + " their requesters", directReplies, xid);
             }
@@ -364,11 +372,11 @@ final class XaBranch {
     /** Runs a task on each participant's loop, and {@code done} once its settlements have reached the queues. */
     private void onParticipants(Function<XaParticipant, SlicedTask> action, Runnable done) {
         List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
-        Completion all = Completion.of(home.loop, _ -> done.run());
+        Completion all = Completion.of(home.loop(), _ -> done.run());
         for (XaParticipant each : participants.keySet()) {
             all.addPending();
-            each.loop.execute(() -> action.apply(each)
-                    .then(() -> registry.onQueues(each.loop, affected, _ -> _ -> 0, all::succeedFromAnyThread))
+            each.loop().execute(() -> action.apply(each)
+                    .then(() -> registry.onQueues(each.loop(), affected, _ -> _ -> 0, all::succeedFromAnyThread))
                     .start());
         }
         all.seal();
@@ -399,16 +407,16 @@ final class XaBranch {
 
     private boolean charge(long bytes, boolean exemptFromLimit) {
         if (exemptFromLimit) {
-            registry.memory.user(user).acquire(bytes);
-        } else if (!registry.memory.user(user).tryAcquire(bytes)) {
-            home.metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
+            registry.memory().user(user).acquire(bytes);
+        } else if (!registry.memory().user(user).tryAcquire(bytes)) {
+            home.metrics().limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
             return false;
         }
         chargedBytes += bytes;
         long before = overheadBytes;
         overheadBytes = Math.max(0, chargedBytes - messageBytes);
-        home.memory.adjust(overheadBytes - before);
-        home.counters.add(Counter.XA_BYTES, bytes);
+        home.memory().adjust(overheadBytes - before);
+        home.counters().add(Counter.XA_BYTES, bytes);
         return true;
     }
 
@@ -420,7 +428,7 @@ final class XaBranch {
     }
 
     private void setState(State next) {
-        home.counters.add(Counter.XA_PREPARED, (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0));
+        home.counters().add(Counter.XA_PREPARED, (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0));
         state = next;
     }
 
@@ -428,7 +436,7 @@ final class XaBranch {
     XaRecord.@Nullable Branch toRecord() {
         return state == null
                 ? null
-                : new XaRecord.Branch(number, state, startedMillis, registry.host, xid, user, directReplies);
+                : new XaRecord.Branch(number, state, startedMillis, registry.host(), xid, user, directReplies);
     }
 
     boolean isInDoubt() {
@@ -453,11 +461,11 @@ final class XaBranch {
     }
 
     private long ageMillis() {
-        return TimeUnit.NANOSECONDS.toMillis(home.loop.nanoTime() - startedNanos);
+        return TimeUnit.NANOSECONDS.toMillis(home.loop().nanoTime() - startedNanos);
     }
 
     XaBranchView view() {
-        return new XaBranchView(registry.host, xid, user, label(), ageMillis(), sends, acknowledgements,
+        return new XaBranchView(registry.host(), xid, user, label(), ageMillis(), sends, acknowledgements,
                 queues.stream().filter(each -> each.kind() != QueueKind.HISTORY).map(Queue::name).sorted().toList());
     }
 }

@@ -50,14 +50,14 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     /** The records of a branch and of its requests, without the names and the messages. */
     private static final int BRANCH_RECORD_BYTES = 256;
 
-    final String host;
-    final LoopContext home;
+    private final String host;
+    private final LoopContext home;
 
     /** The memory of the branches, by user. Thread-safe. */
-    final Share memory;
+    private final Share memory;
 
     /** The size of the journaled messages of ended and prepared branches, by user. It has no limit of its own. */
-    final Share journalBytes;
+    private final Share journalBytes;
 
     private final int hostHash;
     private final LoopContext[] contexts;
@@ -77,9 +77,25 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         this.numbers = numbers;
     }
 
+    String host() {
+        return host;
+    }
+
+    LoopContext home() {
+        return home;
+    }
+
+    Share memory() {
+        return memory;
+    }
+
+    Share journalBytes() {
+        return journalBytes;
+    }
+
     /** Runs a task on the home loop. Thread-safe. */
     void execute(Runnable task) {
-        home.loop.execute(task);
+        home.loop().execute(task);
     }
 
     XaResult start(XaId xid, String user, StartMode mode, long timeoutMillis, XaParticipant participant) {
@@ -90,7 +106,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             if (mode == StartMode.NEW) {
                 return new XaResult(Code.XAER_DUPID, "branch " + xid + " already exists");
             }
-            return existing.user.equals(user) ? existing.join(participant, mode == StartMode.RESUME) : refused(xid);
+            return existing.user().equals(user) ? existing.join(participant, mode == StartMode.RESUME) : refused(xid);
         }
         if (mode == StartMode.JOIN || mode == StartMode.RESUME) {
             return unknown(xid);
@@ -101,7 +117,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         if (chargeReserve(user) instanceof BrokerError error) {
             return new XaResult(Code.XAER_RMERR, XaParticipant.describe(error));
         }
-        XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, user, home.loop.currentTimeMillis());
+        XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, user, home.loop().currentTimeMillis());
         XaResult result = branch.join(participant, false);
         if (result.isOk()) {
             add(branch);
@@ -113,14 +129,14 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     /** Charges a branch's start or prepare. Its outcome is never refused. */
     @Nullable
     BrokerError chargeReserve(String user) {
-        return home.reserve.tryAcquire(memory.holder().user(user),
+        return home.reserve().tryAcquire(memory.holder().user(user),
                 () -> BRANCH_RECORD_BYTES + host.length() + user.length());
     }
 
     /** Returns false for a request that was recorded before. This loop appends the ID before the branch's records. */
     boolean record(DuplicateId request) {
         DuplicateId id = request.within(hostHash, 0);
-        var cache = home.duplicateIds.cacheFor(id);
+        var cache = home.duplicateIds().cacheFor(id);
         if (cache.claim(id) != null) {
             return false;
         }
@@ -131,17 +147,17 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     }
 
     private void add(XaBranch branch) {
-        branches.put(branch.xid, branch);
-        home.memory.holders().sources().add(this);
-        home.counters.increment(Counter.XA_BRANCHES);
+        branches.put(branch.xid(), branch);
+        home.memory().holders().sources().add(this);
+        home.counters().increment(Counter.XA_BRANCHES);
     }
 
     void remove(XaBranch branch) {
-        if (branches.remove(branch.xid, branch)) {
-            home.counters.decrement(Counter.XA_BRANCHES);
+        if (branches.remove(branch.xid(), branch)) {
+            home.counters().decrement(Counter.XA_BRANCHES);
         }
         if (branches.isEmpty()) {
-            home.memory.holders().sources().remove(this);
+            home.memory().holders().sources().remove(this);
         }
     }
 
@@ -155,7 +171,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     /** Returns the branch if it belongs to the user, otherwise null. */
     @Nullable
     XaBranch find(XaId xid, String user) {
-        return branches.get(xid) instanceof XaBranch branch && branch.user.equals(user) ? branch : null;
+        return branches.get(xid) instanceof XaBranch branch && branch.user().equals(user) ? branch : null;
     }
 
     /** Runs a request once its branch is between transitions. {@code user} is null for an operator. */
@@ -164,7 +180,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         XaBranch branch = branches.get(xid);
         if (branch == null) {
             reply.accept(unknown(xid));
-        } else if (user != null && !branch.user.equals(user)) {
+        } else if (user != null && !branch.user().equals(user)) {
             reply.accept(refused(xid));
         } else if (!branch.isBusy()) {
             action.accept(branch, reply);
@@ -190,8 +206,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     List<XaId> inDoubt(String user) {
         return branches.values().stream()
-                .filter(branch -> branch.isInDoubt() && branch.user.equals(user))
-                .map(branch -> branch.xid)
+                .filter(branch -> branch.isInDoubt() && branch.user().equals(user))
+                .map(branch -> branch.xid())
                 .toList();
     }
 
@@ -205,17 +221,17 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         byLoop.forEach((index, local) -> {
             LoopContext there = contexts[index];
             all.addPending();
-            here.send(there.loop, () -> {
+            here.send(there.loop(), () -> {
                 SlicedTask task = new SlicedTask(there);
                 local.forEach(queue -> task.add(step.apply(queue)));
-                task.then(() -> there.whenAppended(() -> all.succeed(there.loop))).start();
+                task.then(() -> there.whenAppended(() -> all.succeed(there.loop()))).start();
             });
         });
         all.seal();
     }
 
     void resolveQueues(Collection<Queue> queues, long branch, boolean commit, Runnable done) {
-        onQueues(home.loop, queues,
+        onQueues(home.loop(), queues,
                 queue -> QueueProxy.resolvePrepared(contexts[queue.loop().index()], queue, branch, commit), done);
     }
 
@@ -258,7 +274,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     // ---- operators
 
     public CompletableFuture<List<XaBranchView>> views() {
-        return BatchedLoopQuery.queryAll(home.loop, branches::values, VIEWS_PER_ITERATION, XaBranch::view);
+        return BatchedLoopQuery.queryAll(home.loop(), branches::values, VIEWS_PER_ITERATION, XaBranch::view);
     }
 
     public CompletableFuture<XaResult> resolve(XaId xid, XaBranchView.Action action) {
@@ -280,7 +296,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     /** Rolls back and forgets the branches of a deleted virtual host. */
     public CompletableFuture<Void> clear() {
-        return BatchedLoopQuery.query(home.loop, () -> {
+        return BatchedLoopQuery.query(home.loop(), () -> {
             deleted = true;
             return List.copyOf(branches.keySet());
         })

@@ -35,10 +35,10 @@ final class XaParticipant {
 
     private static final AdmittedTransaction.Batch NO_SENDS = new AdmittedTransaction.Batch(List.of(), false);
 
-    final XaId xid;
-    final Loop loop;
+    private final XaId xid;
+    private final Loop loop;
     /** Starts without an end. The sessions of an OpenWire connection share one participant. */
-    int associations;
+    private int associations;
 
     private final ServerXaSession session;
     private final LocalTransaction transaction;
@@ -58,9 +58,29 @@ final class XaParticipant {
     XaParticipant(ServerXaSession session, XaId xid) {
         this.session = session;
         this.xid = xid;
-        this.loop = session.here.loop;
-        this.transaction = new LocalTransaction(session.owner, session.here, _ -> session.withBranch(
+        this.loop = session.here().loop();
+        this.transaction = new LocalTransaction(session.owner(), session.here(), _ -> session.withBranch(
                 this, branch -> branch.abort(XaResult.Code.XA_RBTIMEOUT, "it exceeded limits.transaction-timeout")));
+    }
+
+    XaId xid() {
+        return xid;
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    int associations() {
+        return associations;
+    }
+
+    void setAssociations(int associations) {
+        this.associations = associations;
+    }
+
+    void addAssociations(int delta) {
+        associations += delta;
     }
 
     boolean isOpen() {
@@ -102,7 +122,7 @@ final class XaParticipant {
         if (!completed) {
             closedSessionBytes = sessionBytes;
             adjustMemory(sessionBytes);
-            session.here.memory.adjust(sessionBytes);
+            session.here().memory().adjust(sessionBytes);
         }
         if (open && associations == 0) {
             transaction.uncommitted().pageOutAll();
@@ -124,33 +144,33 @@ final class XaParticipant {
         } else if ((headroom > 0 && bytes > memory().headroom() - headroom) || !memory().tryAcquire(bytes)) {
             return false;
         }
-        session.here.counters.add(Counter.XA_BYTES, bytes);
+        session.here().counters().add(Counter.XA_BYTES, bytes);
         workBytes += bytes;
         return true;
     }
 
     private Share memory() {
-        return session.registry.memory.user(session.user);
+        return session.registry().memory().user(session.user());
     }
 
     private void abortAtLimit() {
-        String reason = session.registry.memoryLimitText(session.user);
-        session.here.metrics.limitExceeded("XA branch " + xid + ", because " + reason);
+        String reason = session.registry().memoryLimitText(session.user());
+        session.here().metrics().limitExceeded("XA branch " + xid + ", because " + reason);
         session.withBranch(this, branch -> branch.abort(XaResult.Code.XA_RBROLLBACK, reason));
     }
 
     private void adjustMemory(long bytes) {
         if (bytes != 0) {
             memory().acquire(bytes);
-            session.here.counters.add(Counter.XA_BYTES, bytes);
+            session.here().counters().add(Counter.XA_BYTES, bytes);
         }
     }
 
     private void setJournalBytes(long bytes) {
         if (bytes != journalBytes) {
-            session.registry.journalBytes.user(session.user).acquire(bytes - journalBytes);
+            session.registry().journalBytes().user(session.user()).acquire(bytes - journalBytes);
             journalBytes = bytes;
-            session.owner.transactions().disk.onUsageChanged();
+            session.owner().transactions().disk().onUsageChanged();
         }
     }
 
@@ -203,22 +223,22 @@ final class XaParticipant {
         };
         Holdings holdings =
                 new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes(), result.directReplies());
-        session.registry.onQueues(loop, batches.keySet(), hold,
-                () -> result.onHeld(new SlicedTask(session.here)).then(() -> held.accept(holdings)).start());
+        session.registry().onQueues(loop, batches.keySet(), hold,
+                () -> result.onHeld(new SlicedTask(session.here())).then(() -> held.accept(holdings)).start());
     }
 
     /** Fails a prepare that waits for capacity. */
     void cancelPrepare() {
-        session.owner.admission().cancel(transaction);
+        session.owner().admission().cancel(transaction);
     }
 
     /** Releases or transfers the capacity. The caller starts the task, which on commit settles the deliveries. */
     SlicedTask complete(boolean commit) {
-        SlicedTask task = new SlicedTask(session.here);
+        SlicedTask task = new SlicedTask(session.here());
         open = false;
         completed = true;
         adjustMemory(-workBytes - closedSessionBytes);
-        session.here.memory.adjust(-closedSessionBytes);
+        session.here().memory().adjust(-closedSessionBytes);
         workBytes = 0;
         closedSessionBytes = 0;
         setJournalBytes(0);
@@ -238,7 +258,7 @@ final class XaParticipant {
     /** Returns a task to start after a rollback, once the queues no longer hold the messages for this branch. */
     SlicedTask returnDeliveries() {
         List<Delivery> requeued = new ArrayList<>();
-        SlicedTask task = new SlicedTask(session.here);
+        SlicedTask task = new SlicedTask(session.here());
         task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.apply(prepared)));
         undoAcknowledgements.clear();
         int[] next = {0};

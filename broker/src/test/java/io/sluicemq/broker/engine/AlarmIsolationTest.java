@@ -200,7 +200,7 @@ class AlarmIsolationTest {
         bystander.closes();
 
         assertThat(commit.error()).asString().contains("connection closed");
-        assertThat(broker.engine.context(0).memory.budget().transactionBytes().sum()).isZero();
+        assertThat(broker.engine.context(0).memory().budget().transactionBytes().sum()).isZero();
     }
 
     @Test
@@ -247,14 +247,14 @@ class AlarmIsolationTest {
         scheduleUntilBlocked(producer, "q");
         TestClient client = broker.connect(1);
         Transaction transaction = fillTransaction(client, "m");
-        assertThat(broker.engine.context(1).memory.holders().largestInMemory().getFirst().description())
+        assertThat(broker.engine.context(1).memory().holders().largestInMemory().getFirst().description())
                 .startsWith("transactions of connection");
         assertOnlyTheProducerIsBlocked();
 
         broker.advanceMillis(10_000);
         assertThat(isBlocked(client)).isFalse();
         assertThat(client.<Void>asks(transaction::commit).error()).asString().contains("Overloaded", "MESSAGE_MEMORY");
-        assertThat(broker.engine.context(0).memory.budget().transactionBytes().sum()).isZero();
+        assertThat(broker.engine.context(0).memory().budget().transactionBytes().sum()).isZero();
     }
 
     @Test
@@ -272,7 +272,7 @@ class AlarmIsolationTest {
     void shouldRollBackATransactionThatFillsTheDisk(boolean committing) {
         broker.disk.setCapacityBytes(broker.disk.usedBytes() + (600 << 10));
         Transaction transaction = fillTransaction(producer, "x".repeat(4_000));
-        assertThat(broker.engine.context(0).memory.holders().largestOnDisk().getFirst().description())
+        assertThat(broker.engine.context(0).memory().holders().largestOnDisk().getFirst().description())
                 .startsWith("transactions of connection");
         if (!committing) {
             broker.advanceMillis(10_000);

@@ -177,9 +177,9 @@ class BlockingHistoryTest {
 
     @Test
     void shouldRecordADiskAlarm() {
-        consumer.does(() -> broker.engine.context(0).alarms.diskAlarm("the disk is full", true));
+        consumer.does(() -> broker.engine.context(0).alarms().diskAlarm("the disk is full", true));
         advance(20);
-        consumer.does(() -> broker.engine.context(0).alarms.diskAlarm("", false));
+        consumer.does(() -> broker.engine.context(0).alarms().diskAlarm("", false));
 
         assertThat(episodes(broker)).singleElement().satisfies(episode -> {
             assertThat(episode.subject().name()).isEqualTo("disk");

@@ -269,7 +269,7 @@ class ChunkedBodyTest {
         uploadPart(100_000);
 
         List<ResourceHolderView> holders = client.<List<ResourceHolderView>>asks(reply -> reply.onSuccess(
-                ((ServerSession) client.client).context().memory.holders().largestOnDisk())).result();
+                ((ServerSession) client.client).context().memory().holders().largestOnDisk())).result();
 
         assertThat(holders.get(0).description()).contains("blocked publishes");
         assertThat(holders.get(1).description()).contains("incomplete messages");

@@ -131,7 +131,7 @@ class ConnectionMemoryTest {
 
     @Test
     void shouldDropUnreadDirectRepliesAtTheShareOfTheirConnection() {
-        ResourceLedger unread = broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY);
+        ResourceLedger unread = broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY);
         unread.capacity(1 << 20);
         TestConsumer replies = new TestConsumer(client);
         var address = client.loop.call(() -> client.client.consumers().openReplyAddress(replies));

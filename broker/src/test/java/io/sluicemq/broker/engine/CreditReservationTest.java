@@ -72,7 +72,7 @@ class CreditReservationTest {
 
     private CapacityAccount account(String queue) {
         for (int i = 0; i < 2; i++) {
-            for (Queue each : broker.engine.context(i).queues) {
+            for (Queue each : broker.engine.context(i).queues()) {
                 if (each.name().equals(queue)) {
                     return each.account();
                 }

@@ -268,7 +268,7 @@ class DiskShareTest {
     }
 
     private ResourceUsage diskUsage() {
-        return broker.engine.context(0).memory.budget().resources().usage().stream()
+        return broker.engine.context(0).memory().budget().resources().usage().stream()
                 .filter(each -> each.resource() == Resource.DISK).findFirst().orElseThrow();
     }
 
@@ -308,7 +308,7 @@ class DiskShareTest {
 
         fill(_ -> message("", "transient", BODY));
 
-        assertThat(broker.engine.context(0).alarms.hasMemoryAlarm()).isFalse();
+        assertThat(broker.engine.context(0).alarms().hasMemoryAlarm()).isFalse();
         assertServed("bystander");
         assertResumesAfterPurging("transient");
     }
@@ -471,7 +471,7 @@ class DiskShareTest {
         start(SETUP);
         TestProducer channel = new TestProducer(greedy.loop);
 
-        for (int i = 0; i < MESSAGES_PER_DISK && !broker.engine.context(0).journalBackpressure.hasWaitingWrites();
+        for (int i = 0; i < MESSAGES_PER_DISK && !broker.engine.context(0).journalBackpressure().hasWaitingWrites();
                 i++) {
             greedy.loop.execute(() -> greedy.client.producers().publish(persistent("", "q", BODY), null, channel));
             greedy.loop.runIteration();

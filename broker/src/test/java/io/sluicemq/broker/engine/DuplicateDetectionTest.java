@@ -171,7 +171,7 @@ class DuplicateDetectionTest {
 
         broker = broker.crashAndReopen(); // a test client fails when it is asked to close
         deleteVirtualHost("/");
-        assertThat(broker.engine.context(0).memory.budget().of(Resource.DUPLICATE_IDS).used()).isZero();
+        assertThat(broker.engine.context(0).memory().budget().of(Resource.DUPLICATE_IDS).used()).isZero();
         if (restart) {
             crash();
         } else {

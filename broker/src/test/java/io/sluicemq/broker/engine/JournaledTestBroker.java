@@ -252,7 +252,7 @@ final class JournaledTestBroker extends TestBroker {
     }
 
     long indexBlocks() {
-        return IntStream.range(0, loops.size()).mapToLong(i -> engine.context(i).counters.get(Counter.INDEX_BLOCKS))
+        return IntStream.range(0, loops.size()).mapToLong(i -> engine.context(i).counters().get(Counter.INDEX_BLOCKS))
                 .sum();
     }
 
@@ -262,12 +262,12 @@ final class JournaledTestBroker extends TestBroker {
     }
 
     Stream<Queue> queues() {
-        return IntStream.range(0, loops.size()).boxed().flatMap(i -> engine.context(i).queues.stream());
+        return IntStream.range(0, loops.size()).boxed().flatMap(i -> engine.context(i).queues().stream());
     }
 
     Queue queue(String name) {
         for (int i = 0; i < loops.size(); i++) {
-            for (Queue queue : engine.context(i).queues) {
+            for (Queue queue : engine.context(i).queues()) {
                 if (queue.name().equals(name)) {
                     return queue;
                 }

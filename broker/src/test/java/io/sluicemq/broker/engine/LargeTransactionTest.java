@@ -108,7 +108,7 @@ class LargeTransactionTest {
         begin(SETUP);
         broker.pauseDisk();
         publish(true, 0);
-        assertThat(broker.engine.context(0).journalBackpressure.hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(0).journalBackpressure().hasWaitingWrites()).isTrue();
         broker.resumeDisk();
         assertThat(broker.messageBytes()).isLessThan(BUDGET / 4);
         commit().result();
@@ -241,7 +241,7 @@ class LargeTransactionTest {
     @Test
     void shouldShareHalfOfTheMemoryBudgetOnAFullDisk() {
         client = new TestBroker(2, 2 << 20).connect(0);
-        client.does(() -> client.broker.engine.context(0).alarms.diskAlarm("the disk is full", false));
+        client.does(() -> client.broker.engine.context(0).alarms().diskAlarm("the disk is full", false));
         client.declares("a", Map.of());
         client.binds("amq.fanout", "a");
         client.does(() -> transaction = client.client.beginTransaction());

@@ -103,13 +103,13 @@ class MemoryBudgetTest {
         first.does(() -> first.client.producers().addBufferedBytes(-(2 << 20)));
 
         for (int loop = 0; loop < 2; loop++) {
-            assertThat(broker.engine.context(loop).memory.isLow()).as("loop %s pages out", loop).isTrue();
-            assertThat(broker.engine.context(loop).alarms.reason()).isNotNull();
+            assertThat(broker.engine.context(loop).memory().isLow()).as("loop %s pages out", loop).isTrue();
+            assertThat(broker.engine.context(loop).alarms().reason()).isNotNull();
         }
     }
 
     private Optional<ResourceAlarmView> resourceAlarm() {
-        CompletableFuture<Optional<ResourceAlarmView>> found = broker.engine.context(0).alarms.query();
+        CompletableFuture<Optional<ResourceAlarmView>> found = broker.engine.context(0).alarms().query();
         broker.loops.runAll();
         return found.join();
     }

@@ -230,7 +230,7 @@ class MessageGroupTest {
     @Test
     void shouldEvictOnlyItsOldestSettledGroupsWhenMemoryIsShort() {
         declares();
-        var topology = broker.engine.context(0).memory.budget().of(Resource.TOPOLOGY_MEMORY);
+        var topology = broker.engine.context(0).memory().budget().of(Resource.TOPOLOGY_MEMORY);
         long used = topology.used();
         long evicted = Bound.MESSAGE_GROUPS.count();
         topology.capacity(used + (64 << 10));

@@ -200,8 +200,8 @@ class ReliableDeadLetterTest {
         bind("dead", REJECT_AT_TWO);
 
         assertDrains("dead", 0, 500);
-        assertThat(broker.engine.context(0).counters.get(Counter.PAGED_IN)
-                + broker.engine.context(1).counters.get(Counter.PAGED_IN))
+        assertThat(broker.engine.context(0).counters().get(Counter.PAGED_IN)
+                + broker.engine.context(1).counters().get(Counter.PAGED_IN))
                 .isBetween(500L, 1500L);
     }
 

@@ -47,7 +47,7 @@ final class SelectorFixture implements MessageFormat {
     }
 
     ResourceLedger searchMemory() {
-        return broker.engine.context(0).memory.budget().of(Resource.SEARCH_INDEX_MEMORY);
+        return broker.engine.context(0).memory().budget().of(Resource.SEARCH_INDEX_MEMORY);
     }
 
     MessageFilter compile(String text) {

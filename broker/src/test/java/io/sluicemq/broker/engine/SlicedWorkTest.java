@@ -66,7 +66,7 @@ class SlicedWorkTest {
 
     private LongSupplier counter(Counter counter) {
         return () -> IntStream.range(0, 2)
-                .mapToLong(i -> broker.engine.context(i).metrics.snapshot().values().get(counter)).sum();
+                .mapToLong(i -> broker.engine.context(i).metrics().snapshot().values().get(counter)).sum();
     }
 
     private static List<String> texts(int count) {

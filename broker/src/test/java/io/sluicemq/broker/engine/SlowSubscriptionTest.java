@@ -36,7 +36,8 @@ class SlowSubscriptionTest {
         TestConsumer consumer = at.closingConsumer(at.client, queue, 5);
         Runnable obeys = consumer.onTooSlow;
         consumer.onTooSlow = () -> {
-            thereWhenTold[0] = at.broker.engine.context(0).queues.stream().anyMatch(each -> each.name().equals(queue));
+            thereWhenTold[0] =
+                    at.broker.engine.context(0).queues().stream().anyMatch(each -> each.name().equals(queue));
             obeys.run();
         };
         TestConsumer elsewhere = at.closingConsumer(at.client, other, 5);

@@ -302,7 +302,7 @@ class StreamQueueTest {
     }
 
     private void limitUnacknowledgedMemory(long bytes) {
-        broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(bytes);
+        broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(bytes);
     }
 
     @Test
@@ -314,7 +314,8 @@ class StreamQueueTest {
 
         client.does(() -> sent.forEach(Delivery::releaseMessage));
 
-        assertThat(((QueueEntry) sent.getFirst()).message).isSameAs(((QueueEntry) sent.getLast()).message);
+        assertThat(((QueueEntry) sent.getFirst()).queuedMessage())
+                .isSameAs(((QueueEntry) sent.getLast()).queuedMessage());
         assertThat(sent).map(Delivery::windowBytes).isEqualTo(sizes);
     }
 

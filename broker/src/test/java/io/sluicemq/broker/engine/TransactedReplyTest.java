@@ -111,7 +111,7 @@ class TransactedReplyTest {
         request(done -> xa.end(XID, EndMode.SUCCESS, done));
         if (prepare) {
             request(done -> xa.prepare(XID, done));
-            assertThat(broker.engine.context(0).memory.budget().of(Resource.XA_MEMORY).used()).isPositive();
+            assertThat(broker.engine.context(0).memory().budget().of(Resource.XA_MEMORY).used()).isPositive();
         }
         assertThat(replies.texts()).isEmpty();
         assertThat(broker.messageBytes()).isEqualTo(reply("r").sizeBytes() + 2048); // the reply and the branch

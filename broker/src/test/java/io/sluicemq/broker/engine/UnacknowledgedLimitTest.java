@@ -23,7 +23,7 @@ class UnacknowledgedLimitTest {
     @CsvSource({"renews its credit, 1", "acknowledges in a transaction, 1", "prefetches, 0"})
     void shouldNameTheLimitOnlyToAConsumerThatWaitsForMore(String behavior, int errors) {
         TestBroker broker = new TestBroker(2);
-        broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(600 << 10);
+        broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(600 << 10);
         TestClient client = broker.connect(0);
         client.declares("q", Map.of());
         IntStream.range(0, COUNT).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));
@@ -57,7 +57,7 @@ class UnacknowledgedLimitTest {
         "is transacted and settles, 100, 0", "is transacted and paused, 100, 0", "prefetches, 100, 0"})
     void shouldTimeOutOnlyAConsumerThatCannotContinue(String behavior, int seconds, int errors) {
         TestBroker broker = new TestBroker(2);
-        broker.engine.context(0).memory.budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(32 << 10);
+        broker.engine.context(0).memory().budget().of(Resource.UNACKNOWLEDGED_MEMORY).capacity(32 << 10);
         TestClient client = broker.connect(0);
         client.declares("q", Map.of());
         IntStream.range(0, 300).forEach(_ -> client.publishes(TestBroker.message("", "q", "m")));

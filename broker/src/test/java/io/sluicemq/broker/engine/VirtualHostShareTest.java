@@ -37,7 +37,7 @@ class VirtualHostShareTest {
     private int xids;
 
     private MemoryBudget memory() {
-        return broker.engine.context(0).memory.budget();
+        return broker.engine.context(0).memory().budget();
     }
 
     private static Code ask(TestClient client, Consumer<Consumer<XaResult>> request) {
@@ -107,7 +107,7 @@ class VirtualHostShareTest {
             }
             assertThat(broker.messageBytes()).isLessThan(memory().budgetBytes() / 4);
         }
-        MemoryHolderTracker holders = broker.engine.context(0).memory.holders();
+        MemoryHolderTracker holders = broker.engine.context(0).memory().holders();
         assertThat(List.of(holders.largestInMemory(), holders.largestOnDisk())).allSatisfy(found -> assertThat(found)
                 .anyMatch(each -> each.description().startsWith("XA branches of user 'guest' in vhost '/'")));
 

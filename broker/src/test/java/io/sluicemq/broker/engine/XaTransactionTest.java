@@ -130,7 +130,7 @@ class XaTransactionTest {
         assertThat(inDoubt()).isEmpty();
         assertThat(broker.retainedRecords()).isZero();
         assertThat(broker.counters().unsettledMessages()).isZero();
-        assertThat(broker.engine.context(0).memory.budget().of(Resource.XA_MEMORY).used()).isZero();
+        assertThat(broker.engine.context(0).memory().budget().of(Resource.XA_MEMORY).used()).isZero();
         for (String queue : List.of("a", "b", "in")) { // an empty paged index also uses memory
             client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
         }
@@ -325,7 +325,7 @@ class XaTransactionTest {
             expect(i < 6 ? Code.XA_OK : Code.XAER_RMERR, done -> xa.start(xid, StartMode.NEW, 0, done));
         }
         client.does(xa::close);
-        assertThat(broker.engine.context(0).memory.budget().of(Resource.XA_MEMORY).used()).isZero();
+        assertThat(broker.engine.context(0).memory().budget().of(Resource.XA_MEMORY).used()).isZero();
     }
 
     @Test

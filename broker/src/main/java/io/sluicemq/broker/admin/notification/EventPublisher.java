@@ -124,9 +124,9 @@ public final class EventPublisher implements EventSource.Subscribers {
             } else if (!PublishDestination.fits(key) || !inFlight.tryAcquire()) {
                 onEventDropped(here, target.queue());
             } else if (target.home() == here) {
-                here.loop.execute(() -> submit(host, target, message)); // the cause may be an operation of this queue
+                here.loop().execute(() -> submit(host, target, message)); // the cause may be an operation of this queue
             } else {
-                target.run(here.loop, () -> submit(host, target, message));
+                target.run(here.loop(), () -> submit(host, target, message));
             }
         }
     }
@@ -152,13 +152,14 @@ public final class EventPublisher implements EventSource.Subscribers {
                         HOST_SHARE_DIVISOR * account.usedBytes(), HOST_SHARE_DIVISOR * account.usedMessages()))) {
             onEventDropped(here, target.queue());
         } else {
-            host.queueHost(here.loop.index()).admission().submit(new EventRequest(target, message.withBodyOf(message)),
+            host.queueHost(here.loop().index()).admission().submit(
+                    new EventRequest(target, message.withBodyOf(message)),
                     this);
         }
     }
 
     private static void onEventDropped(LoopContext here, Object subject) {
-        here.counters.increment(Counter.EVENTS_DROPPED);
+        here.counters().increment(Counter.EVENTS_DROPPED);
         Bound.EVENT_MESSAGES.reached(subject, 1);
     }
 
@@ -166,7 +167,7 @@ public final class EventPublisher implements EventSource.Subscribers {
         private final LoopContext here;
 
         EventRequest(QueueProxy target, Message message) {
-            super(target.home().counters, message, new QueueProxy[] {target}, null);
+            super(target.home().counters(), message, new QueueProxy[] {target}, null);
             this.here = target.home();
         }
 
@@ -187,7 +188,7 @@ public final class EventPublisher implements EventSource.Subscribers {
 
         @Override
         protected void onAdmitted() {
-            here.counters.increment(Counter.EVENTS_PUBLISHED);
+            here.counters().increment(Counter.EVENTS_PUBLISHED);
             targets()[0].enqueue(here, message(), BrokerJournal.NONE, 0, isReserved(0), null, null);
         }
 
@@ -206,7 +207,7 @@ public final class EventPublisher implements EventSource.Subscribers {
         }
         WildcardPattern key = WildcardPattern.ofBindingKey(bindingKey);
         LoopContext home = host.home();
-        long now = home.loop.currentTimeMillis();
+        long now = home.loop().currentTimeMillis();
         if (key.matches(ServiceNames.ADVISORY_PREFIX + "Queue")) {
             replay(home, host, subscriber, host.table().queues().stream()
                     .filter(each -> each.spec().routingType() == RoutingType.ANYCAST)
@@ -223,14 +224,14 @@ public final class EventPublisher implements EventSource.Subscribers {
         }
         boolean consumers = key.overlaps(WildcardPattern.of(ServiceNames.ADVISORY_PREFIX + "Consumer.#"));
         for (LoopContext context : contexts) {
-            home.loop.send(context.loop, () -> {
+            home.loop().send(context.loop(), () -> {
                 if (key.matches(ServiceNames.ADVISORY_PREFIX + "Connection")) {
-                    replay(context, host, subscriber, sessions[context.loop.index()].all().stream()
+                    replay(context, host, subscriber, sessions[context.loop().index()].all().stream()
                             .filter(each -> each.host() == host && !each.isAdmin())
                             .map(each -> each.event(Kind.CONNECTION_OPENED, "")));
                 }
                 if (consumers) {
-                    replay(context, host, subscriber, context.queues.stream()
+                    replay(context, host, subscriber, context.queues().stream()
                             .filter(each -> each.account().virtualHost().equals(virtualHost))
                             .flatMap(each -> each.consumers().creationEvents())
                             .filter(each -> key.matches(requireNonNull(EventFormat.ACTIVEMQ.keyOf(each)))));

@@ -20,7 +20,7 @@ final class EventBlockWriter {
     private static final int MAX_HEADER_BYTES = 1024;
     private static final int INITIAL_BYTES = 256;
 
-    final long baseMillis;
+    private final long baseMillis;
 
     private final Map<String, Integer> indexes = new HashMap<>();
     private ByteBuffer texts = ByteBuffer.allocate(INITIAL_BYTES);
@@ -31,6 +31,10 @@ final class EventBlockWriter {
 
     EventBlockWriter(long baseMillis) {
         this.baseMillis = baseMillis;
+    }
+
+    long baseMillis() {
+        return baseMillis;
     }
 
     /** Returns whether a text is stored without its end. This also holds for the stored text. */

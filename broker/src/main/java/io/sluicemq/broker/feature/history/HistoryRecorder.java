@@ -84,7 +84,7 @@ public final class HistoryRecorder {
         this.context = context;
         this.catalog = catalog;
         this.randomNames = randomNames;
-        this.timer = new OneShotTimer(context.loop);
+        this.timer = new OneShotTimer(context.loop());
     }
 
     /** Returns whether the virtual host has a history. */
@@ -135,7 +135,7 @@ public final class HistoryRecorder {
 
     private HistoryId newId(HistorySettings history) {
         if (nextNumber == 0) {
-            nextNumber = DuplicateId.of(randomNames.get() + context.loop.currentTimeMillis()).low();
+            nextNumber = DuplicateId.of(randomNames.get() + context.loop().currentTimeMillis()).low();
         }
         return new HistoryId(history.key(), nextNumber++, (short) 0);
     }
@@ -197,7 +197,7 @@ public final class HistoryRecorder {
         }
         HistoryId id = requireNonNull(message.historyId());
         if (catalog.get().find(id.history()) instanceof MessageHistory history) {
-            bufferOf(history).add(id, context.loop.currentTimeMillis(), kind, message, texts);
+            bufferOf(history).add(id, context.loop().currentTimeMillis(), kind, message, texts);
             if (id.hop() == 0 && exceedsChunkIndex(message, DISPLACING_INDEX_PART)) {
                 discardOldest(history.messages().queue(), 2L * message.bodyBytes());
             }
@@ -207,7 +207,7 @@ public final class HistoryRecorder {
     /** Records that a message does not enter a queue, or any queue if the name is empty. */
     public void onDiscarded(@Nullable HistoryId id, String queue, String reason) {
         if (id != null) {
-            record(id, context.loop.currentTimeMillis(), HistoryEventKind.DISCARDED, queue, "", reason);
+            record(id, context.loop().currentTimeMillis(), HistoryEventKind.DISCARDED, queue, "", reason);
         }
     }
 
@@ -237,7 +237,7 @@ public final class HistoryRecorder {
     /** Each large body needs memory for its chunks' positions, with which a history must not raise the memory alarm. */
     private boolean exceedsChunkIndex(Message message, double part) {
         return message.chunks() != null
-                && context.memory.budget().chunkIndexBytes().sum() > part * context.memory.budget().budgetBytes();
+                && context.memory().budget().chunkIndexBytes().sum() > part * context.memory().budget().budgetBytes();
     }
 
     private static void discardOldest(Queue stream, long bytes) {
@@ -275,8 +275,8 @@ public final class HistoryRecorder {
     }
 
     private void onNotStored(HistoryId id) {
-        context.counters.increment(Counter.MESSAGE_HISTORY_LOST);
-        record(id, context.loop.currentTimeMillis(), HistoryEventKind.NOT_STORED);
+        context.counters().increment(Counter.MESSAGE_HISTORY_LOST);
+        record(id, context.loop().currentTimeMillis(), HistoryEventKind.NOT_STORED);
     }
 
     private boolean tryWrite(QueueProxy stream, Message message) {
@@ -290,9 +290,9 @@ public final class HistoryRecorder {
     private void add(QueueProxy stream, Message message, long position, int share) {
         List<CommittedMessage> reference =
                 List.of(new RecordReference(message.headerBytes(), message.bodyBytes(), position, share));
-        context.crossLoop.onSent(stream.home().loop, 0);
-        stream.run(context.loop, () -> {
-            stream.home().crossLoop.onReceived(context.crossLoop, 0);
+        context.crossLoop().onSent(stream.home().loop(), 0);
+        stream.run(context.loop(), () -> {
+            stream.home().crossLoop().onReceived(context.crossLoop(), 0);
             stream.queue().enqueueIgnoringLengthLimit(reference, false);
         });
     }
@@ -310,7 +310,7 @@ public final class HistoryRecorder {
 
     /** Writes an event about a history itself. */
     public void mark(MessageHistory history, HistoryEventKind kind) {
-        bufferOf(history).add(null, context.loop.currentTimeMillis(), kind, null);
+        bufferOf(history).add(null, context.loop().currentTimeMillis(), kind, null);
         flush();
     }
 
@@ -333,14 +333,14 @@ public final class HistoryRecorder {
     /** Charges the memory of waiting events, or returns false. */
     boolean tryCharge(int bytes) {
         boolean fits =
-                context.counters.get(Counter.MESSAGE_HISTORY_BUFFER_BYTES) + bufferedBytes / 4 < MAX_BUFFER_BYTES;
+                context.counters().get(Counter.MESSAGE_HISTORY_BUFFER_BYTES) + bufferedBytes / 4 < MAX_BUFFER_BYTES;
         release(fits ? -bytes : 0);
         return fits;
     }
 
     void release(int bytes) {
         bufferedBytes -= bytes;
-        context.counters.add(Counter.MESSAGE_HISTORY_BUFFER_BYTES, -bytes);
+        context.counters().add(Counter.MESSAGE_HISTORY_BUFFER_BYTES, -bytes);
     }
 
     /** Returns the mutable set of the tracers whose events wait for a journal read. */
@@ -359,14 +359,14 @@ public final class HistoryRecorder {
 
     /** Reports, on this loop, whether all events so far have reached their streams. */
     public void flushAll(Consumer<Boolean> then) {
-        Completion recorded = Completion.of(context.loop, _ -> {
+        Completion recorded = Completion.of(context.loop(), _ -> {
             flush();
             boolean complete = buffers.isEmpty();
             context.afterAllLoops(() -> then.accept(complete));
         });
         for (QueueTracer each : backlogs) {
             recorded.addPending();
-            each.afterRecorded(() -> recorded.succeed(context.loop));
+            each.afterRecorded(() -> recorded.succeed(context.loop()));
         }
         recorded.seal();
     }
@@ -389,7 +389,7 @@ public final class HistoryRecorder {
                 onLost(timeMillis);
             } else if (append(id, timeMillis, kind, sent, texts) >= blockBytes) {
                 seal();
-                context.loop.execute(this::write);
+                context.loop().execute(this::write);
             }
         }
 
@@ -406,14 +406,14 @@ public final class HistoryRecorder {
 
         void onLost(long timeMillis) {
             lostSinceMillis = Math.min(lostSinceMillis, timeMillis);
-            context.counters.increment(Counter.MESSAGE_HISTORY_LOST);
+            context.counters().increment(Counter.MESSAGE_HISTORY_LOST);
         }
 
         private void seal() {
             if (open instanceof EventBlockWriter block) {
                 open = null;
                 sealed.add(new Message(HistoryEventFormat.HISTORY_EVENTS, "", "", List.of(), NO_HEADER, block.finish(),
-                        true, 0, Message.NO_TTL, null).published(block.baseMillis));
+                        true, 0, Message.NO_TTL, null).published(block.baseMillis()));
             }
         }
 
@@ -437,7 +437,7 @@ public final class HistoryRecorder {
                 if (open == null && lostSinceMillis == NO_GAP) {
                     return true;
                 } else if (open == null) {
-                    append(null, context.loop.currentTimeMillis(), HistoryEventKind.GAP, null, "", "", "",
+                    append(null, context.loop().currentTimeMillis(), HistoryEventKind.GAP, null, "", "", "",
                             Long.toString(lostSinceMillis));
                     lostSinceMillis = NO_GAP;
                 }

@@ -128,8 +128,8 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
 
     /** Records an event between an entry and its consumer. */
     private void onDelivery(QueueEntry entry, HistoryEventKind kind, String reason) {
-        if (traced && entry.message.historyId() instanceof HistoryId id) {
-            record(id, kind, queue.name(), entry.consumer == null ? "" : entry.consumer.label(), reason);
+        if (traced && entry.queuedMessage().historyId() instanceof HistoryId id) {
+            record(id, kind, queue.name(), entry.consumer() == null ? "" : entry.consumer().label(), reason);
         }
     }
 
@@ -138,18 +138,18 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
     }
 
     @Override
-    public void onRemoved(QueueEntry entry, RemovalReason reason) {
+    public    void onRemoved(QueueEntry entry, RemovalReason reason) {
         if (queue.kind() == QueueKind.HISTORY) {
-            discardedUntilMillis = Math.max(discardedUntilMillis, queue.clock().toWall(entry.expiresAtMillis));
+            discardedUntilMillis = Math.max(discardedUntilMillis, queue.clock().toWall(entry.steadyExpiryMillis()));
         }
         if (!traced || reason == RemovalReason.PURGED || (reason == RemovalReason.QUEUE_DELETED && entry.isReady())) {
             return; // see onCleared
         }
         boolean transferred =
-                reason == RemovalReason.ACKNOWLEDGED && entry.consumer != null && entry.consumer.client().isShard();
+                reason == RemovalReason.ACKNOWLEDGED && entry.consumer() != null && entry.consumer().client().isShard();
         String label = transferred ? HistoryEventKind.TRANSFERRED : requireNonNull(LABELS.get(reason));
-        if (entry.message.isUnread()) {
-            recordUnread(entry.position, entry.message.sizeBytes(), HistoryEventKind.REMOVED, label);
+        if (entry.queuedMessage().isUnread()) {
+            recordUnread(entry.position(), entry.queuedMessage().sizeBytes(), HistoryEventKind.REMOVED, label);
         } else {
             onDelivery(entry, HistoryEventKind.REMOVED, label);
         }
@@ -219,7 +219,7 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
                 bytes += each.sizeBytes;
             }
         }
-        queue.journal.read(positions, count, bytes, this);
+        queue.journal().read(positions, count, bytes, this);
     }
 
     @Override

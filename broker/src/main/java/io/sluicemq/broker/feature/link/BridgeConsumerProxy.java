@@ -34,7 +34,7 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     BridgeConsumerProxy(SessionBridgeOperations links, QueueProxy proxy, BridgeConsumerSpec spec,
             BridgeConsumerTarget target) {
         this.links = links;
-        this.loop = links.session.loop();
+        this.loop = links.session().loop();
         this.proxy = proxy;
         this.queue = proxy.queue();
         this.spec = spec;
@@ -43,14 +43,14 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
 
     void open(Callback<BridgeConsumerHandle> callback) {
         SessionBridgeOperations.LinkedQueue key = new SessionBridgeOperations.LinkedQueue(proxy, spec.link());
-        Runnable onClosed = () -> links.resources.remove(this);
+        Runnable onClosed = () -> links.resources().remove(this);
         BridgeConsumer.Client client =
-                new BridgeConsumer.Client(links.session, loop, target, links.nodeId(), links.skipped(key), onClosed);
+                new BridgeConsumer.Client(links.session(), loop, target, links.nodeId(), links.skipped(key), onClosed);
         CrossLoopCallback<BridgeConsumerHandle> response = new CrossLoopCallback<>(loop, callback);
         proxy.run(loop, () -> {
             if (queue.isRemoved()) {
                 queue.loop().send(loop, onClosed);
-                response.failed(queue.loop(), links.session.host().noQueue(spec.queue()));
+                response.failed(queue.loop(), links.session().host().noQueue(spec.queue()));
                 return;
             }
             consumer = queue.bridges().open(spec, client);

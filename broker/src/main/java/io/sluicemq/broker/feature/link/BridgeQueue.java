@@ -53,7 +53,7 @@ final class BridgeQueue {
 
     BridgeQueue(VirtualHost host, String name) {
         this.host = host;
-        this.loop = host.home().loop;
+        this.loop = host.home().loop();
         this.name = name;
         this.rescan = new TopologyRescan(host, this::sync);
         // After a restart, the recovered bindings are the last known interests.

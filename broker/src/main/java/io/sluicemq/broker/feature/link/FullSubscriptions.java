@@ -66,10 +66,10 @@ final class FullSubscriptions {
             onChanged.run();
         });
         this.rescan = new TopologyRescan(host, () -> {
-            host.home().loop.send(session.loop(), this::releaseUnbound);
+            host.home().loop().send(session.loop(), this::releaseUnbound);
             return host.table().exchanges().stream().mapToInt(each -> 1 + each.bindingCount()).sum();
         });
-        session.loop().send(host.home().loop, rescan::start);
+        session.loop().send(host.home().loop(), rescan::start);
         holdExceeded();
     }
 
@@ -188,6 +188,6 @@ final class FullSubscriptions {
     void close() {
         accounts.close();
         rateHolds.values().forEach(hold -> hold.cancel.run());
-        session.loop().send(host.home().loop, rescan::stop);
+        session.loop().send(host.home().loop(), rescan::stop);
     }
 }

@@ -26,11 +26,11 @@ public record InDoubtQuery(
             return;
         }
         LoopContext context = contexts.get(index);
-        here.send(context.loop, () -> {
-            for (Queue queue : context.queues.stream().filter(Queue::hasBridges).toList()) {
+        here.send(context.loop(), () -> {
+            for (Queue queue : context.queues().stream().filter(Queue::hasBridges).toList()) {
                 queue.bridges().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
             }
-            visit(context.loop, index + 1, found);
+            visit(context.loop(), index + 1, found);
         });
     }
 }

@@ -41,26 +41,26 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
 
     InterestWatch(SessionBridgeOperations links, BridgeQueueSpec spec, Consumer<List<BridgeInterest>> listener) {
         this.links = links;
-        this.host = links.session.host();
-        this.loop = links.session.loop();
+        this.host = links.session().host();
+        this.loop = links.session().loop();
         this.spec = spec;
         this.listener = listener;
         this.rescan = new TopologyRescan(host, this::scan);
     }
 
     void start() {
-        loop.send(host.home().loop, rescan::start);
+        loop.send(host.home().loop(), rescan::start);
     }
 
     @Override
     public void close() {
-        links.resources.remove(this);
-        loop.send(host.home().loop, rescan::stop);
+        links.resources().remove(this);
+        loop.send(host.home().loop(), rescan::stop);
     }
 
     @Override
     public void accessChanged() {
-        loop.send(host.home().loop, rescan::onRoutesChanged);
+        loop.send(host.home().loop(), rescan::onRoutesChanged);
     }
 
     private int scan() {
@@ -69,8 +69,8 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
         if (!found.equals(reported)) {
             reported = found;
             List<BridgeInterest> interests = List.copyOf(found.values());
-            host.home().loop.send(loop, () -> {
-                if (links.resources.contains(this)) {
+            host.home().loop().send(loop, () -> {
+                if (links.resources().contains(this)) {
                     listener.accept(interests);
                 }
             });
@@ -91,7 +91,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     private int scanBindings(Map<InterestKey, BridgeInterest> found) {
         RoutingTable<QueueProxy> table = host.table();
         int examined = table.exchangeCount();
-        VirtualHostPermissions granted = links.session.principal().permissionsIn(host.name(), "");
+        VirtualHostPermissions granted = links.session().principal().permissionsIn(host.name(), "");
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (BridgeBindings.isRelevant(spec, exchange)) {
                 examined += exchange.bindingCount();

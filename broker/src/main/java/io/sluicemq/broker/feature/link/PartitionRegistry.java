@@ -32,10 +32,10 @@ public final class PartitionRegistry implements TopologyListener {
     public void pauseTransfers(boolean pause, Runnable done) {
         paused = pause;
         update();
-        Completion durable = Completion.of(host.home().loop, _ -> done.run());
+        Completion durable = Completion.of(host.home().loop(), _ -> done.run());
         for (QueueProxy proxy : host.table().queues()) {
             durable.addPending();
-            proxy.run(host.home().loop, () -> proxy.whenDurable(() -> durable.succeed(proxy.home().loop)));
+            proxy.run(host.home().loop(), () -> proxy.whenDurable(() -> durable.succeed(proxy.home().loop())));
         }
         durable.seal();
     }
@@ -45,8 +45,8 @@ public final class PartitionRegistry implements TopologyListener {
         if (proxy.isShared()) {
             boolean draining = host.partition().state().draining();
             boolean pause = paused;
-            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(draining, pause,
-                    offered -> proxy.home().loop.send(host.home().loop, () -> onSupply(proxy, offered))));
+            proxy.run(host.home().loop(), () -> proxy.queue().trackSupply(draining, pause,
+                    offered -> proxy.home().loop().send(host.home().loop(), () -> onSupply(proxy, offered))));
         }
     }
 

@@ -39,14 +39,14 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
             boolean bySelection) {
         this.selection = bySelection ? new HashSet<>() : null;
         this.links = links;
-        this.host = links.session.host();
-        this.loop = links.session.loop();
+        this.host = links.session().host();
+        this.loop = links.session().loop();
         this.spec = spec;
         this.listener = listener;
     }
 
     void start() {
-        loop.send(host.home().loop, () -> {
+        loop.send(host.home().loop(), () -> {
             host.topologyListeners().add(this);
             if (selection == null) {
                 host.table().queues().forEach(this::onQueueAdded);
@@ -57,7 +57,7 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
     @Override
     public void select(String name, boolean selected) {
         Set<String> names = requireNonNull(selection);
-        loop.send(host.home().loop, () -> {
+        loop.send(host.home().loop(), () -> {
             if (selected) {
                 host.partition().onOffered(name);
             }
@@ -123,8 +123,8 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
     @Override
     public void close() {
         closed = true;
-        links.resources.remove(this);
-        loop.send(host.home().loop, () -> host.topologyListeners().remove(this));
+        links.resources().remove(this);
+        loop.send(host.home().loop(), () -> host.topologyListeners().remove(this));
         for (WatchedQueue each : queues.values()) {
             each.proxy.run(loop, () -> each.proxy.queue().bridges().demand().remove(each));
         }
@@ -156,7 +156,7 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
             if (demand == null) {
                 loop.execute(() -> relay(null)); // the deletion may be a call of this session
             } else {
-                proxy.home().loop.send(loop, () -> relay(demand));
+                proxy.home().loop().send(loop, () -> relay(demand));
             }
         }
 
@@ -167,7 +167,7 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
                     listener.onRemoved(name);
                 }
             } else if (queues.get(name) == this) {
-                announced = announced || links.session.topology().mayInspectQueue(name);
+                announced = announced || links.session().topology().mayInspectQueue(name);
                 withheld = announced ? null : demand;
                 if (announced) {
                     listener.onDemand(name, demand);

@@ -138,6 +138,6 @@ final class ReplyReceiver implements InboundStream {
     }
 
     private void countDrop() {
-        session.context().counters.increment(Counter.DROPPED_REPLIES);
+        session.context().counters().increment(Counter.DROPPED_REPLIES);
     }
 }

@@ -42,9 +42,9 @@ public final class SessionBridgeOperations implements BridgeOperations {
 
     record LinkedQueue(QueueProxy queue, String link) {}
 
-    final BridgeSession session;
-    final Set<Resource> resources = new LinkedHashSet<>();
-    Predicate<String> revokedUsers = user -> false;
+    private final BridgeSession session;
+    private final Set<Resource> resources = new LinkedHashSet<>();
+    private Predicate<String> revokedUsers = user -> false;
 
     /** The messages that the peer refused. They outlive a consumer, because a refusal ends it. */
     private final Map<LinkedQueue, LongHashSet> skipped = new HashMap<>();
@@ -59,6 +59,18 @@ public final class SessionBridgeOperations implements BridgeOperations {
     public SessionBridgeOperations(BridgeSession session, BridgeQueueRegistry registry) {
         this.session = session;
         this.registry = registry;
+    }
+
+    BridgeSession session() {
+        return session;
+    }
+
+    Set<Resource> resources() {
+        return resources;
+    }
+
+    Predicate<String> revokedUsers() {
+        return revokedUsers;
     }
 
     @Override

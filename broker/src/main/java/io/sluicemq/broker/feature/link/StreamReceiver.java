@@ -94,7 +94,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             @Nullable BridgeQueueSpec topics,
             Runnable onReplaced) {
         this.links = links;
-        this.session = links.session;
+        this.session = links.session();
         this.host = session.host();
         this.loop = session.loop();
         this.stream = stream;
@@ -130,8 +130,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 callback.onFailure(error);
             }
         });
-        Predicate<String> revoked = links.revokedUsers;
-        loop.send(host.home().loop, () -> host.streamMarks().open(stream, session.user(), revoked, this, response));
+        Predicate<String> revoked = links.revokedUsers();
+        loop.send(host.home().loop(), () -> host.streamMarks().open(stream, session.user(), revoked, this, response));
     }
 
     @Override
@@ -217,7 +217,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         CreditReservation.spendUnreserved(producer);
         waiting.add(next);
         next.awaitsPromise = needsPromise;
-        session.context().memory.charge(message.memoryBytes());
+        session.context().memory().charge(message.memoryBytes());
         message.retainBody();
         if (needsPromise) {
             next.requestPromise();
@@ -243,7 +243,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             InboundMessage next = waiting.poll();
             next.submit(false);
             next.message.releaseBody();
-            session.context().memory.release(next.message.memoryBytes());
+            session.context().memory().release(next.message.memoryBytes());
         }
     }
 
@@ -272,13 +272,13 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     public void close(boolean forgetMark) {
         if (!closed) {
             closed = true;
-            links.resources.remove(this);
+            links.resources().remove(this);
             if (full != null) {
                 full.close();
             }
             stop("the link was closed", () -> {
                 if (stream != null) {
-                    loop.send(host.home().loop, () -> host.streamMarks().close(stream, this, forgetMark));
+                    loop.send(host.home().loop(), () -> host.streamMarks().close(stream, this, forgetMark));
                 }
             });
         }
@@ -467,7 +467,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             RoutingResult all = requireNonNull(route);
             RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
             if (queue != null && matching.size() == 0 && message.durable()) {
-                session.context().metrics.onUnrouted(host.name(), session, message);
+                session.context().metrics().onUnrouted(host.name(), session, message);
             }
             session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);
             seal();

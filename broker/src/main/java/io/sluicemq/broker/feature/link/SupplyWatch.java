@@ -16,9 +16,9 @@ final class SupplyWatch implements BridgeOperations.Watch, SessionBridgeOperatio
     SupplyWatch(SessionBridgeOperations links, PartitionRegistry partitions, BridgeOperations.SupplyListener listener) {
         this.links = links;
         this.partitions = partitions;
-        this.home = links.session.host().home().loop;
-        this.relay = (queue, offered) -> home.send(links.session.loop(), () -> {
-            if (links.resources.contains(this)) {
+        this.home = links.session().host().home().loop();
+        this.relay = (queue, offered) -> home.send(links.session().loop(), () -> {
+            if (links.resources().contains(this)) {
                 listener.onSupply(queue, offered);
             }
         });
@@ -30,7 +30,7 @@ final class SupplyWatch implements BridgeOperations.Watch, SessionBridgeOperatio
 
     @Override
     public void close() {
-        links.resources.remove(this);
+        links.resources().remove(this);
         home.execute(() -> partitions.removeListener(relay));
     }
 }

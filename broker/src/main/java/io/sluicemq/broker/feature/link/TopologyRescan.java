@@ -29,7 +29,7 @@ final class TopologyRescan implements TopologyListener {
     /** {@code scan} returns the number of items that it examined. */
     TopologyRescan(VirtualHost host, IntSupplier scan) {
         this.host = host;
-        this.loop = host.home().loop;
+        this.loop = host.home().loop();
         this.scan = scan;
         this.notBeforeNanos = loop.nanoTime();
     }

@@ -17,13 +17,17 @@ final class ExportCursor {
     private static final int BLOCK_BYTES = 144;
 
     /** The unsent records that are known so far, with the number of entries of blocks that refer to each. */
-    final PositionCounts records = new PositionCounts();
+    private final PositionCounts records = new PositionCounts();
 
     private final PriorityQueue<IndexBlock> unopened =
             new PriorityQueue<>(Comparator.comparingLong(IndexBlock::minPosition));
     /** The highest position of a directory is that of its last child, so it follows its children. */
     private final PriorityQueue<IndexBlock> opened =
             new PriorityQueue<>(Comparator.comparingLong(IndexBlock::maxPosition));
+
+    PositionCounts records() {
+        return records;
+    }
 
     void add(List<IndexBlock> blocks) {
         unopened.addAll(blocks);

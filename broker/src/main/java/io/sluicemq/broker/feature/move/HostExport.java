@@ -72,7 +72,7 @@ public final class HostExport implements VirtualHostStore.Export {
         this.home = host.home();
         this.pin = journal.pin((_, _) -> true);
         // If the freeze has ended, the snapshot reports that.
-        var _ = host.placement().whenIdle().thenCompose(_ -> host.histories.stop())
+        var _ = host.placement().whenIdle().thenCompose(_ -> host.histories().stop())
                 .whenComplete((_, _) -> takeSnapshot());
     }
 
@@ -87,7 +87,7 @@ public final class HostExport implements VirtualHostStore.Export {
                 .thenCompose(first -> barrier()
                         .thenCompose(_ -> host.placement().whenIdle())
                         .thenCompose(_ -> HostSnapshot.take(host, contexts, true))
-                        .thenCompose(second -> BatchedLoopQuery.query(home.loop, () -> {
+                        .thenCompose(second -> BatchedLoopQuery.query(home.loop(), () -> {
                             onSnapshot(first, second);
                             return second;
                         })))
@@ -103,44 +103,46 @@ public final class HostExport implements VirtualHostStore.Export {
     }
 
     private void checkLimit(long bytes) {
-        if (bytes > home.memory.budget().budgetBytes()) {
+        if (bytes > home.memory().budget().budgetBytes()) {
             throw new IllegalStateException(
                     "the export needs " + bytes + " bytes, which is more than limits.message-memory");
         }
     }
 
     private void updateCharge(HostSnapshot contents) {
-        long bytes = chunkBytes + contents.listed.heapBytes() + contents.cursor.heapBytes();
-        home.memory.adjustLater(bytes - chargedBytes);
+        long bytes = chunkBytes + contents.listed().heapBytes() + contents.cursor().heapBytes();
+        home.memory().adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;
     }
 
     private CompletableFuture<?> barrier() {
         return BatchedLoopQuery.concat(contexts, context -> {
             CompletableFuture<List<Object>> done = new CompletableFuture<>();
-            context.loop.execute(() -> context.journalBackpressure.afterWaitingWrites(() -> context.afterSlicedTasks(
-                    () -> context.whenDurable(() -> context.afterAllLoops(() -> done.complete(List.of()))))));
+            context.loop()
+                    .execute(() -> context.journalBackpressure().afterWaitingWrites(() -> context.afterSlicedTasks(
+                            () -> context.whenDurable(() -> context.afterAllLoops(() -> done.complete(List.of()))))));
             return done;
         });
     }
 
     private void onSnapshot(HostSnapshot first, HostSnapshot second) {
         requireOpen();
-        List<ChunkSequence> bodies = second.largeBodies.values().stream().filter(ChunkSequence::retain).toList();
-        if (!first.hasSameContents(second) || bodies.size() < second.largeBodies.size()) {
+        List<ChunkSequence> bodies = second.largeBodies().values().stream().filter(ChunkSequence::retain).toList();
+        if (!first.hasSameContents(second) || bodies.size() < second.largeBodies().size()) {
             bodies.forEach(ChunkSequence::release);
             takeSnapshot();
             return;
         }
         snapshot = second;
-        TreeSet<Long> ranges = second.usedRanges;
+        TreeSet<Long> ranges = second.usedRanges();
         pin.narrow((start, end) -> ranges.lower(end) instanceof Long range && range + HostSnapshot.RANGE_BYTES > start);
-        chunkBytes = second.chunks.stream().mapToLong(ByteBuffer::capacity).sum();
+        chunkBytes = second.chunks().stream().mapToLong(ByteBuffer::capacity).sum();
         updateCharge(second);
         UUID secret = host.placement().secret();
         emit(ExportFrame.HEADER, RecordVersion.CURRENT.number(), CheckpointChunks.chunk(4 * Long.BYTES + Integer.BYTES)
                 .putLong(secret.getMostSignificantBits()).putLong(secret.getLeastSignificantBits())
-                .putLong(host.highestQueueId()).putLong(second.unstoredEntries()).putInt(second.listed.size()).flip());
+                .putLong(host.highestQueueId()).putLong(second.unstoredEntries()).putInt(second.listed().size())
+                .flip());
         size.complete(second.size());
     }
 
@@ -158,7 +160,7 @@ public final class HostExport implements VirtualHostStore.Export {
     @Override
     public CompletableFuture<byte[]> next() {
         CompletableFuture<byte[]> result = new CompletableFuture<>();
-        home.loop.execute(() -> {
+        home.loop().execute(() -> {
             request = result;
             piece.clear();
             fill();
@@ -170,7 +172,7 @@ public final class HostExport implements VirtualHostStore.Export {
         try {
             requireOpen();
             updateCharge(requireNonNull(snapshot));
-            checkLimit(snapshot.cursor.heapBytes());
+            checkLimit(snapshot.cursor().heapBytes());
             while (piece.hasRemaining() && !(ended && output.isEmpty())) {
                 if (output.peek() instanceof ByteBuffer first) {
                     ExportFrame.transfer(first, piece);
@@ -198,22 +200,22 @@ public final class HostExport implements VirtualHostStore.Export {
         } else if (sent < group.positions().length) {
             readMessages();
             return false;
-        } else if (contents.listed.size() > 0) {
-            long[] positions = contents.listed.removeFirst().positions();
+        } else if (contents.listed().size() > 0) {
+            long[] positions = contents.listed().removeFirst().positions();
             ByteBuffer payload = CheckpointChunks.chunk(Long.BYTES * positions.length);
             payload.asLongBuffer().put(positions);
             emit(ExportFrame.LISTED, 0, payload);
-        } else if (contents.cursor.pollComplete() instanceof IndexBlock block) {
+        } else if (contents.cursor().pollComplete() instanceof IndexBlock block) {
             readBlock(block, (queueId, found) -> emit(ExportFrame.BLOCK, block.position(),
                     found.toRecord(queueId, block.firstSequence())));
             return false;
-        } else if (contents.cursor.pollUnopened() instanceof IndexBlock block) {
-            readBlock(block, (_, found) -> contents.cursor.open(block, found));
+        } else if (contents.cursor().pollUnopened() instanceof IndexBlock block) {
+            readBlock(block, (_, found) -> contents.cursor().open(block, found));
             return false;
-        } else if (contents.cursor.records.size() > 0) {
-            group = contents.cursor.records.removeFirst();
+        } else if (contents.cursor().records().size() > 0) {
+            group = contents.cursor().records().removeFirst();
             sent = 0;
-        } else if (contents.chunks.poll() instanceof ByteBuffer chunk) {
+        } else if (contents.chunks().poll() instanceof ByteBuffer chunk) {
             emit(ExportFrame.STATE, 0, chunk);
         } else {
             emit(ExportFrame.END, checksum.getValue(), ByteBuffer.allocate(0));
@@ -296,7 +298,7 @@ public final class HostExport implements VirtualHostStore.Export {
             @Override
             public void onComplete(int count, @Nullable IOException failure) {
                 if (handler.test(records, failure)) {
-                    home.loop.execute(HostExport.this::fill);
+                    home.loop().execute(HostExport.this::fill);
                 } else {
                     request.completeExceptionally(new IllegalStateException(
                             "cannot read a message: " + (failure == null ? "invalid chunk" : failure.getMessage())));
@@ -314,14 +316,14 @@ public final class HostExport implements VirtualHostStore.Export {
 
     @Override
     public void close() {
-        home.loop.execute(() -> {
+        home.loop().execute(() -> {
             closed = true;
             if (snapshot != null) {
-                snapshot.largeBodies.values().forEach(ChunkSequence::release);
+                snapshot.largeBodies().values().forEach(ChunkSequence::release);
             }
             snapshot = null;
             pin.close();
-            home.memory.adjustLater(-chargedBytes);
+            home.memory().adjustLater(-chargedBytes);
             chargedBytes = 0;
         });
     }

@@ -87,13 +87,13 @@ public final class HostImport implements VirtualHostStore.Import {
         this.installer = installer;
         this.start = journal.end();
         this.pin = journal.pin((_, end) -> end > start);
-        context.loop.execute(() -> context.journalBackpressure.addCapacityListener(capacityListener));
+        context.loop().execute(() -> context.journalBackpressure().addCapacityListener(capacityListener));
     }
 
     @Override
     public CompletableFuture<Void> write(byte[] piece) {
         CompletableFuture<Void> result = new CompletableFuture<>();
-        context.loop.execute(() -> {
+        context.loop().execute(() -> {
             request = result;
             input = ByteBuffer.wrap(piece);
             process();
@@ -212,11 +212,11 @@ public final class HostImport implements VirtualHostStore.Import {
 
     private void charge(long positionBytes) {
         long bytes = entryBytes + positionBytes;
-        if (bytes > context.memory.budget().budgetBytes() / 2) {
+        if (bytes > context.memory().budget().budgetBytes() / 2) {
             throw new IllegalStateException(
                     "the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
         }
-        context.memory.adjustLater(bytes - chargedBytes);
+        context.memory().adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;
     }
 
@@ -239,7 +239,7 @@ public final class HostImport implements VirtualHostStore.Import {
                 return false;
             }
             int added = bodies.put(id, body) == null ? 1 : 0;
-            context.bodies.onIndexChanged(added, length, ChunkIndex.heapBytes(added, 1));
+            context.bodies().onIndexChanged(added, length, ChunkIndex.heapBytes(added, 1));
             bytes.position(bytes.position() + length);
         }
         return true;
@@ -259,7 +259,7 @@ public final class HostImport implements VirtualHostStore.Import {
 
     @Override
     public CompletableFuture<Void> finish() {
-        return BatchedLoopQuery.query(context.loop, () -> {
+        return BatchedLoopQuery.query(context.loop(), () -> {
             if (closed || !ended) {
                 throw new IllegalStateException("the export is incomplete");
             }
@@ -281,13 +281,13 @@ public final class HostImport implements VirtualHostStore.Import {
                     .filter(segment -> segment.end() > start)
                     .forEach(segment -> journal.onMovable(segment.start())));
         } finally {
-            context.loop.execute(this::release);
+            context.loop().execute(this::release);
         }
     }
 
     @Override
     public void close() {
-        context.loop.execute(() -> {
+        context.loop().execute(() -> {
             if (!closed) {
                 closed = true;
                 request.completeExceptionally(new IllegalStateException("the import has ended"));
@@ -297,12 +297,12 @@ public final class HostImport implements VirtualHostStore.Import {
     }
 
     private void release() {
-        context.journalBackpressure.removeCapacityListener(capacityListener);
+        context.journalBackpressure().removeCapacityListener(capacityListener);
         bodies.values().forEach(ChunkSequence::release);
         pin.close();
         renumbering = null;
         positions = null;
-        context.memory.adjustLater(-chargedBytes);
+        context.memory().adjustLater(-chargedBytes);
         context.journal().onUnpinned();
     }
 }

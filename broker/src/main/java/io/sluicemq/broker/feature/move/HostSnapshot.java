@@ -39,14 +39,14 @@ public final class HostSnapshot {
     private static final int QUEUES_PER_ITERATION = 64;
 
     /** Empty unless the contents are kept, as are the next three fields. */
-    final ArrayDeque<ByteBuffer> chunks = new ArrayDeque<>();
-    final ExportCursor cursor = new ExportCursor();
+    private final ArrayDeque<ByteBuffer> chunks = new ArrayDeque<>();
+    private final ExportCursor cursor = new ExportCursor();
     /** The positions that the chunks mention. */
-    final PositionCounts listed = new PositionCounts();
+    private final PositionCounts listed = new PositionCounts();
     /** The start of each range of the journal that has a message or an index block. */
-    final TreeSet<Long> usedRanges = new TreeSet<>();
+    private final TreeSet<Long> usedRanges = new TreeSet<>();
     /** By their ID. The snapshot does not retain them. */
-    final Map<Long, ChunkSequence> largeBodies = new HashMap<>();
+    private final Map<Long, ChunkSequence> largeBodies = new HashMap<>();
 
     private final VirtualHost host;
     private final boolean keepsContents;
@@ -64,11 +64,31 @@ public final class HostSnapshot {
         this.keepsContents = keepsContents;
     }
 
+    ArrayDeque<ByteBuffer> chunks() {
+        return chunks;
+    }
+
+    ExportCursor cursor() {
+        return cursor;
+    }
+
+    PositionCounts listed() {
+        return listed;
+    }
+
+    TreeSet<Long> usedRanges() {
+        return usedRanges;
+    }
+
+    Map<Long, ChunkSequence> largeBodies() {
+        return largeBodies;
+    }
+
     /** @param keepsContents false to obtain only the size and a checksum */
     public static CompletableFuture<HostSnapshot> take(VirtualHost host, LoopContext[] contexts,
             boolean keepsContents) {
         HostSnapshot snapshot = new HostSnapshot(host, keepsContents);
-        CompletableFuture<?> step = BatchedLoopQuery.query(host.home().loop, snapshot::addTopology);
+        CompletableFuture<?> step = BatchedLoopQuery.query(host.home().loop(), snapshot::addTopology);
         for (LoopContext context : contexts) {
             step = step.thenCompose(_ -> snapshot.new QueueCollector(context).start());
         }
@@ -94,7 +114,7 @@ public final class HostSnapshot {
                 .filter(chunk -> chunk.get(0) != CheckpointChunkType.HIGHEST_QUEUE)
                 .forEach(this::add);
         if (keepsContents) {
-            CheckpointChunks.duplicateIds(host.home().duplicateIds.durableIds(host.name()), chunks::add);
+            CheckpointChunks.duplicateIds(host.home().duplicateIds().durableIds(host.name()), chunks::add);
         }
         return this;
     }
@@ -162,7 +182,7 @@ public final class HostSnapshot {
         }
 
         CompletableFuture<Void> start() {
-            context.loop.execute(() -> {
+            context.loop().execute(() -> {
                 remaining.addAll(host.placement().queuesOn(context));
                 run();
             });
@@ -186,7 +206,7 @@ public final class HostSnapshot {
                     run();
                 }, done::completeExceptionally);
             } else if (!done.isDone()) {
-                context.loop.execute(this::run);
+                context.loop().execute(this::run);
             }
         }
 
@@ -229,7 +249,7 @@ public final class HostSnapshot {
             countRecord(position, share);
             unstoredEntries++;
             if (keepsContents) {
-                cursor.records.add(position, 0);
+                cursor.records().add(position, 0);
             }
         }
 

@@ -68,16 +68,16 @@ public final class StreamMessages {
     }
 
     private PagedIndex index() {
-        return queue.ready.openPaged(0);
+        return queue.ready().openPaged(0);
     }
 
     /** Returns the offset of the oldest message, or the {@link #nextOffset} if there is none. */
     public long firstOffset() {
-        return queue.ready.hasPaged(0) ? index().firstSequence() : nextOffset();
+        return queue.ready().hasPaged(0) ? index().firstSequence() : nextOffset();
     }
 
     public long nextOffset() {
-        return queue.ready.nextSequence(0);
+        return queue.ready().nextSequence(0);
     }
 
     /** Returns the offset below which all offsets are durable. */
@@ -93,16 +93,16 @@ public final class StreamMessages {
     /** Appends a message that has a durable record and is counted in the queue's account. */
     public void append(long position, int share, int headerBytes, int bodyBytes) {
         assert position >= 0 && !PagedIndex.isTransient(position) : "a stream message needs a durable record";
-        long offset = queue.ready.takeSequence(0);
+        long offset = queue.ready().takeSequence(0);
         latestMillis = Math.max(latestMillis, queue.clock().millis());
         index().append(offset, position, share, headerBytes, bodyBytes, latestMillis, null);
-        queue.ready.addPagedCount(1);
+        queue.ready().addPagedCount(1);
         unrecorded.add(new IndexEntry(offset, position, share, headerBytes, bodyBytes, latestMillis));
         if (unrecorded.size() >= OFFSETS_PER_RECORD) {
             recordOffsets();
         }
         scheduleSync();
-        queue.pending.onAdded(bodyBytes, latestMillis);
+        queue.pending().onAdded(bodyBytes, latestMillis);
         pager.updateMemoryUsage();
     }
 
@@ -110,7 +110,7 @@ public final class StreamMessages {
         List<IndexEntry> all = unrecorded;
         unrecorded = new ArrayList<>();
         for (int from = 0; from < all.size() && !queue.isRemoved(); from += OFFSETS_PER_RECORD) {
-            queue.journal.recordOffsets(all.subList(from, Math.min(all.size(), from + OFFSETS_PER_RECORD)));
+            queue.journal().recordOffsets(all.subList(from, Math.min(all.size(), from + OFFSETS_PER_RECORD)));
         }
     }
 
@@ -121,7 +121,7 @@ public final class StreamMessages {
                 syncScheduled = false;
                 long end = nextOffset();
                 recordOffsets();
-                queue.journal.whenDurable(() -> onDurable(end));
+                queue.journal().whenDurable(() -> onDurable(end));
             });
         }
     }
@@ -166,7 +166,7 @@ public final class StreamMessages {
             }
             onDone.run();
         };
-        if (queue.ready.isStored(0, offset)) {
+        if (queue.ready().isStored(0, offset)) {
             index().load(offset, listener);
         } else {
             listener.onResult(true);
@@ -176,7 +176,7 @@ public final class StreamMessages {
     /** A relaxed sync mode may lose confirmed messages, but must not reuse an offset that a consumer has seen. */
     private void syncOffsets(Runnable onSynced) {
         long end = readableEnd;
-        queue.journal.whenSynced(() -> {
+        queue.journal().whenSynced(() -> {
             syncedEnd = Math.max(syncedEnd, end);
             onSynced.run();
         });
@@ -202,9 +202,9 @@ public final class StreamMessages {
             if (count == 0) {
                 queue.loop().execute(this::complete);
             } else if (found.sequences()[count - 1] >= syncedEnd) {
-                syncOffsets(() -> queue.journal.read(found.positions(), count, found.sizeBytes(), this));
+                syncOffsets(() -> queue.journal().read(found.positions(), count, found.sizeBytes(), this));
             } else {
-                queue.journal.read(found.positions(), count, found.sizeBytes(), this);
+                queue.journal().read(found.positions(), count, found.sizeBytes(), this);
             }
         }
 
@@ -220,7 +220,7 @@ public final class StreamMessages {
                 return;
             }
             checkFailure(first, () -> {
-                if (queue.ready.isPagedAt(0, first, found.positions()[0])) {
+                if (queue.ready().isPagedAt(0, first, found.positions()[0])) {
                     pager.onReadFailed(0, first, failure);
                 }
             }, this::complete);
@@ -239,10 +239,10 @@ public final class StreamMessages {
 
     /** The cache may use the memory that another queue would use for its resident messages. */
     private long maxCacheBytes() {
-        if (queue.consumers.isEmpty()) {
+        if (queue.consumers().isEmpty()) {
             return 0;
         }
-        return queue.memory.isLow() ? queue.memory.maxResidentBytesWhenLow() : queue.memory.maxResidentBytes();
+        return queue.memory().isLow() ? queue.memory().maxResidentBytesWhenLow() : queue.memory().maxResidentBytes();
     }
 
     public boolean exceedsCacheLimit() {
@@ -254,7 +254,7 @@ public final class StreamMessages {
         long before = cacheBytes;
         cacheBytes = seeker.trimCache(maxCacheBytes());
         if (cacheBytes != before) {
-            queue.memory.adjust(cacheBytes - before);
+            queue.memory().adjust(cacheBytes - before);
         }
     }
 }

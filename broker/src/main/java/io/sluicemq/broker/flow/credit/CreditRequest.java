@@ -128,7 +128,7 @@ final class CreditRequest extends AdmissionRequest {
 
     @Override
     protected List<Message> routedMessages() {
-        return List.of(credit.probe);
+        return List.of(credit.probe());
     }
 
     @Override

@@ -69,7 +69,7 @@ public final class CreditReservation implements ProducerCredits {
     private final Producer producer;
     private final Listener listener;
     /** An empty message used to look up the producer's route. */
-    final Message probe;
+    private final Message probe;
 
     private @Nullable RoutingTable<QueueProxy> table;
     private CreditAccountSet plan = new CreditAccountSet(RoutingResult.EMPTY, null);
@@ -128,6 +128,10 @@ public final class CreditReservation implements ProducerCredits {
         this.listener = listener;
         this.probe = RouteProbe.of(exchange, routingKey);
         registry.opened(this);
+    }
+
+    Message probe() {
+        return probe;
     }
 
     /** Returns whether credit for a queue with this limited account reserves capacity, or is granted regardless. */

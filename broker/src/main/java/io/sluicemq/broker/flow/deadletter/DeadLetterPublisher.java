@@ -82,7 +82,7 @@ public final class DeadLetterPublisher {
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
-                host, context.loop, context.counters, context.memory, context.metrics.blockedNanos,
+                host, context.loop(), context.counters(), context.memory(), context.metrics().blockedNanos(),
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
     }
 
@@ -191,9 +191,9 @@ public final class DeadLetterPublisher {
                 return;
             }
             pendingWrites.poll();
-            context.memory.release(next.request().message().memoryBytes());
+            context.memory().release(next.request().message().memoryBytes());
         }
-        for (Queue queue : context.queues.toArray(Queue[]::new)) {
+        for (Queue queue : context.queues().toArray(Queue[]::new)) {
             queue.onDeadLettersUnblocked();
         }
     }
@@ -202,8 +202,8 @@ public final class DeadLetterPublisher {
     void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
             @Nullable List<QueueProxy> promised) {
         for (QueueProxy target : targets) {
-            context.disk.onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
-            context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
+            context.disk().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
+            context.memory().holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
         }
         recordDeadLetter(source, deadLetter, targets);
         admission.submit(
@@ -217,7 +217,7 @@ public final class DeadLetterPublisher {
     }
 
     void drop(SourceMessage source) {
-        context.counters.addDropped(RemovalReason.of(source.reason()));
+        context.counters().addDropped(RemovalReason.of(source.reason()));
         removeSource(source, source.charged());
     }
 
@@ -234,7 +234,7 @@ public final class DeadLetterPublisher {
 
         DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
                 @Nullable List<QueueProxy> promised) {
-            super(context.counters, message, targets, MulticastAccounts.of(host, message));
+            super(context.counters(), message, targets, MulticastAccounts.of(host, message));
             this.source = source;
             this.promised = promised;
             this.uncharged = !source.charged();
@@ -326,14 +326,14 @@ public final class DeadLetterPublisher {
             }
             // A deletion that unblocked this request is visible here, although the target may be on another loop.
             if (alwaysBlocks() && Arrays.stream(targets).anyMatch(target -> target.queue().isRemoved())) {
-                release(context.loop, null);
+                release(context.loop(), null);
                 router.reroute(abandon());
                 return;
             }
-            context.counters.add(Counter.DEAD_LETTERED, source.queue().kind() == QueueKind.DEFERRAL ? 0 : 1);
+            context.counters().add(Counter.DEAD_LETTERED, source.queue().kind() == QueueKind.DEFERRAL ? 0 : 1);
             reserved = takeReserved();
             RoutingResult route = RoutingResult.of(targets);
-            route.share(message(), 0, context.memory);
+            route.share(message(), 0, context.memory());
             if (route.persistsAll()) {
                 message().makeDurable();
             }
@@ -342,7 +342,7 @@ public final class DeadLetterPublisher {
             if (follows || !enqueue(route)) {
                 pendingWrites.add(new PendingJournalWrite(this, route));
                 countBlockedBytes();
-                context.memory.charge(message().memoryBytes());
+                context.memory().charge(message().memoryBytes());
             }
         }
 
@@ -361,10 +361,10 @@ public final class DeadLetterPublisher {
                 }
                 share = context.journal().lastShare();
             } else {
-                message.published(context.loop.currentTimeMillis());
+                message.published(context.loop().currentTimeMillis());
             }
             host.history(context).store(stream, message, position, share);
-            route.share(message, admitted.size(), context.memory);
+            route.share(message, admitted.size(), context.memory());
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
                 if (promised != null && i < reserved.length) {
@@ -391,7 +391,7 @@ public final class DeadLetterPublisher {
 
         /** Ends the request and returns its source for another attempt. */
         private SourceMessage abandon() {
-            HeldDeadLetters.withdraw(context.loop, message(), requireNonNull(promised));
+            HeldDeadLetters.withdraw(context.loop(), message(), requireNonNull(promised));
             SourceMessage kept = uncharged ? source.uncharged() : source;
             end();
             return kept;
@@ -413,7 +413,7 @@ public final class DeadLetterPublisher {
                 blockedBytes.remove(source.queue());
             }
             countedBytes = 0;
-            context.loop.atIterationEnd(source.queue()::onDeadLettersUnblocked);
+            context.loop().atIterationEnd(source.queue()::onDeadLettersUnblocked);
         }
 
         @Override
@@ -422,7 +422,7 @@ public final class DeadLetterPublisher {
                 router.hold(abandon(), host.table(), "a message exceeds the size limit of its target address");
                 return;
             }
-            context.counters.addDropped(RemovalReason.of(source.reason()));
+            context.counters().addDropped(RemovalReason.of(source.reason()));
             host.history(context).onRefused(message().historyId(), error);
             finish();
         }
@@ -444,7 +444,7 @@ public final class DeadLetterPublisher {
             return;
         }
         if (source.completion() != null) {
-            source.completion().succeed(context.loop);
+            source.completion().succeed(context.loop());
         }
     }
 }

@@ -133,7 +133,7 @@ final class DeadLetterRouter {
                         requireNonNull(options.deadLetterExchange(reason)),
                         routingKey == null ? message.routingKey() : routingKey,
                         routingKey == null ? message.extraKeys() : List.of(),
-                        DeadLetterHistory.of(source, context.loop.currentTimeMillis()));
+                        DeadLetterHistory.of(source, context.loop().currentTimeMillis()));
         MessageProperties properties = new MessageProperties(deadLetter);
         if (!route(queue, table, properties)) {
             hold(source, table, "routing exceeds the matching work limit");
@@ -166,7 +166,7 @@ final class DeadLetterRouter {
                 ? null
                 : message.format().annotate(message.header(), source.rejection().annotations().get());
         if (header == null || !message.format().isValidHeader(header)) {
-            context.counters.add(Counter.ANNOTATIONS_DROPPED, 1);
+            context.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
             return message;
         }
         return message.withHeader(header);
@@ -218,15 +218,15 @@ final class DeadLetterRouter {
             return true;
         } catch (MatchingLimitException e) {
             routes.clear();
-            context.metrics.limitExceeded("dead letter from " + source + " over the matching work limit");
+            context.metrics().limitExceeded("dead letter from " + source + " over the matching work limit");
             chargeWork(source, MessageFilter.MAX_COST);
             return false;
         }
     }
 
     private void chargeWork(Queue source, long work) {
-        if (work > MessageFilter.INLINE_COST && !context.matching.tryCharge(work) && yielding.add(source)) {
-            context.matching.defer(work, () -> {
+        if (work > MessageFilter.INLINE_COST && !context.matching().tryCharge(work) && yielding.add(source)) {
+            context.matching().defer(work, () -> {
                 yielding.remove(source);
                 if (held.containsKey(source)) {
                     held.get(source).drain();
@@ -248,7 +248,7 @@ final class DeadLetterRouter {
                     || !DeadLetterHistory.isCycle(target.name(), deadLetter.deaths())) {
                 targets.add(each);
             } else if (!atLeastOnce) {
-                context.counters.increment(Counter.DROPPED_IN_CYCLES);
+                context.counters().increment(Counter.DROPPED_IN_CYCLES);
             }
         }
         return targets;
@@ -289,7 +289,7 @@ final class DeadLetterRouter {
     }
 
     void onHeld(Queue queue, String cause) {
-        LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, context.loop.nanoTime(), "Holding dead letters of {}: {}",
+        LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, context.loop().nanoTime(), "Holding dead letters of {}: {}",
                 queue, cause);
     }
 

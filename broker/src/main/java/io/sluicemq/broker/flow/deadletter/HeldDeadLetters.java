@@ -45,7 +45,7 @@ final class HeldDeadLetters {
     private record CapacityWaiter(HeldDeadLetters source, Loop targetLoop) implements Runnable {
         @Override
         public void run() {
-            targetLoop.send(source.context.loop, () -> {
+            targetLoop.send(source.context.loop(), () -> {
                 source.targetFull = false;
                 source.drain();
             });
@@ -86,13 +86,13 @@ final class HeldDeadLetters {
     private SourceMessage charge(SourceMessage source, long sign) {
         long delta = sign * (source.message().memoryBytes() + source.rejection().annotationBytes());
         bytes += delta;
-        context.memory.adjust(delta);
+        context.memory().adjust(delta);
         return source;
     }
 
     void scheduleRetry() {
         table = null;
-        context.loop.execute(this::drain);
+        context.loop().execute(this::drain);
     }
 
     /** Publishes as many messages as possible. */
@@ -110,7 +110,7 @@ final class HeldDeadLetters {
             draining = false;
         }
         if (size() < before) {
-            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+            context.loop().atIterationEnd(queue::onDeadLettersUnblocked);
         }
         if (size() == 0) {
             closed = true;
@@ -132,10 +132,10 @@ final class HeldDeadLetters {
     void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
         waiting.addFirst(charge(source, 1));
         evaluating = true;
-        evaluation.start(context.matching, () -> {
+        evaluation.start(context.matching(), () -> {
             charge(waiting.removeFirst(), -1);
             submit.run();
-            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+            context.loop().atIterationEnd(queue::onDeadLettersUnblocked);
             evaluating = false;
             drain();
         });
@@ -152,31 +152,31 @@ final class HeldDeadLetters {
         if (index == targets.size()) {
             charge(waiting.removeFirst(), -1);
             submit.run();
-            context.loop.atIterationEnd(queue::onDeadLettersUnblocked);
+            context.loop().atIterationEnd(queue::onDeadLettersUnblocked);
             promising = false;
             drain();
             return;
         }
         QueueProxy target = targets.get(index);
-        Loop targetLoop = target.home().loop;
+        Loop targetLoop = target.home().loop();
         Runnable request = () -> {
             if (target.queue().promise(List.of(new PromisedMessage(message))) == null) {
-                targetLoop.send(context.loop, () -> promiseNext(message, targets, index + 1, submit));
+                targetLoop.send(context.loop(), () -> promiseNext(message, targets, index + 1, submit));
                 return;
             }
             target.queue().awaitCapacity(message.bodyBytes(), new CapacityWaiter(this, targetLoop));
-            targetLoop.send(context.loop, () -> {
-                withdraw(context.loop, message, targets.subList(0, index));
+            targetLoop.send(context.loop(), () -> {
+                withdraw(context.loop(), message, targets.subList(0, index));
                 router.onHeld(queue, "queue '" + target.queue().name() + "' is at its length limit");
                 targetFull = true;
                 promising = false;
                 drain();
             });
         };
-        if (index > 0 && targetLoop == context.loop) {
+        if (index > 0 && targetLoop == context.loop()) {
             targetLoop.execute(request); // a direct call would recurse once per target
         } else {
-            target.run(context.loop, request);
+            target.run(context.loop(), request);
         }
     }
 

@@ -74,23 +74,23 @@ public final class DuplicateDetector {
         if (completion != null) {
             completion.addPending();
         }
-        CompletableFuture<Boolean> original = context.duplicateIds.cacheFor(id).claim(id);
+        CompletableFuture<Boolean> original = context.duplicateIds().cacheFor(id).claim(id);
         if (original == null) {
             return new FirstPublish(id, message, route, completion);
         }
-        context.counters.increment(Counter.DUPLICATES);
+        context.counters().increment(Counter.DUPLICATES);
         for (int i = 0; i < route.size(); i++) {
             if (reserved != null && reserved[i]) {
-                route.targets()[i].queue().account().release(context.loop, message.sizeBytes(), 1);
+                route.targets()[i].queue().account().release(context.loop(), message.sizeBytes(), 1);
             }
             if (message.charge() != null) {
-                message.charge().onRemoved(context.loop);
+                message.charge().onRemoved(context.loop());
             }
         }
         if (completion != null) {
             var _ = original.thenAccept(
-                    stored -> context.loop
-                            .execute(() -> completion.finish(context.loop, stored ? null : originalRejected())));
+                    stored -> context.loop()
+                            .execute(() -> completion.finish(context.loop(), stored ? null : originalRejected())));
         }
         return null;
     }
@@ -112,9 +112,9 @@ public final class DuplicateDetector {
         private boolean promised;
 
         FirstPublish(DuplicateId id, Message message, RoutingResult route, @Nullable Completion completion) {
-            super(context.loop);
+            super(context.loop());
             this.id = id;
-            this.cache = context.duplicateIds.cacheFor(id);
+            this.cache = context.duplicateIds().cacheFor(id);
             this.completion = completion;
             this.durable = message.durable() && route.isJournaled();
             this.mayBeRejected = route.rejectsOverflow();
@@ -159,7 +159,7 @@ public final class DuplicateDetector {
             }
             cache.release(id, error == null);
             if (completion != null) {
-                completion.finish(context.loop, error);
+                completion.finish(context.loop(), error);
             }
         }
     }

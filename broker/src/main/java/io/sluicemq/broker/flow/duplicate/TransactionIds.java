@@ -27,30 +27,30 @@ public final class TransactionIds {
 
     /** Claims an ID. For a duplicate, returns false and calls {@code reject} once the original's result is known. */
     public boolean claim(DuplicateId id, boolean durable, String queue, Consumer<BrokerError> reject) {
-        CompletableFuture<Boolean> original = context.duplicateIds.cacheFor(id).claim(id);
+        CompletableFuture<Boolean> original = context.duplicateIds().cacheFor(id).claim(id);
         if (original == null) {
             ids.put(id, durable);
             return true;
         }
-        context.counters.increment(Counter.DUPLICATES);
+        context.counters().increment(Counter.DUPLICATES);
         release(false); // two commits must not wait for each other
         BrokerError duplicate = new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, queue, virtualHost,
                 DuplicateId.HEADER, "duplicate message detected; the transaction was rolled back");
-        var _ = original.thenAccept(stored -> context.loop.execute(
+        var _ = original.thenAccept(stored -> context.loop().execute(
                 () -> reject.accept(stored || ids.containsKey(id) ? duplicate : DuplicateDetector.originalRejected())));
         return false;
     }
 
     /** Call in the task that appends the commit record, so that a checkpoint's barrier covers the IDs. */
     public void onCommitted() {
-        ids.forEach((id, durable) -> context.duplicateIds.cacheFor(id).add(id, durable));
+        ids.forEach((id, durable) -> context.duplicateIds().cacheFor(id).add(id, durable));
     }
 
     /** Ends the claims, after the commit has become durable or has failed. Later calls have no effect. */
     public void release(boolean committed) {
         if (!released) {
             released = true;
-            ids.keySet().forEach(id -> context.duplicateIds.cacheFor(id).release(id, committed));
+            ids.keySet().forEach(id -> context.duplicateIds().cacheFor(id).release(id, committed));
         }
     }
 }

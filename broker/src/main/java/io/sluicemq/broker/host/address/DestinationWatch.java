@@ -29,7 +29,7 @@ final class DestinationWatch implements TopologyListener {
 
     // Both directions use execute, so that nothing runs inline while the topology or its listeners are changing.
     void start(Runnable listed) {
-        host.home().loop.execute(() -> {
+        host.home().loop().execute(() -> {
             host.topologyListeners().add(this);
             host.table().queues().forEach(this::onQueueAdded);
             host.table().exchanges().forEach(exchange -> onExchangeChanged(exchange.name(), true));
@@ -39,7 +39,7 @@ final class DestinationWatch implements TopologyListener {
 
     void stop() {
         stopped = true;
-        host.home().loop.execute(() -> host.topologyListeners().remove(this));
+        host.home().loop().execute(() -> host.topologyListeners().remove(this));
     }
 
     @Override

@@ -21,9 +21,9 @@ final class ChunkReadScheduler {
     private static final int MAX_READS = 4;
     private static final int COPY_BUFFER_BYTES = 64 << 10;
 
-    final Loop loop;
-    final BrokerJournal journal;
-    final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
+    private final Loop loop;
+    private final BrokerJournal journal;
+    private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
     private final LoopMemoryTracker memory;
     private final SequencedSet<JournalChunkReader> waiting = new LinkedHashSet<>();
     private final SequencedSet<JournalChunkReader> buffering = new LinkedHashSet<>();
@@ -36,6 +36,18 @@ final class ChunkReadScheduler {
         this.loop = loop;
         this.journal = journal;
         this.memory = memory;
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    BrokerJournal journal() {
+        return journal;
+    }
+
+    LogRateLimiter failures() {
+        return failures;
     }
 
     /** Returns whether a reader may fetch more than the chunk that it needs now. */

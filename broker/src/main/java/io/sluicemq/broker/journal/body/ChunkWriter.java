@@ -28,8 +28,8 @@ final class ChunkWriter implements BodyWriter {
     private final ByteBuffer none = ByteBuffer.allocate(0);
     private final BrokerJournal journal;
     /** Null for the broker's own writers. */
-    final InputBudget.@Nullable Account input;
-    final @Nullable ConnectionDiskState disk;
+    private final InputBudget.@Nullable Account input;
+    private final @Nullable ConnectionDiskState disk;
     private final int maxChunkBytes;
     private final Runnable resumeLater;
     private @Nullable ChunkSequence sequence;
@@ -38,11 +38,11 @@ final class ChunkWriter implements BodyWriter {
     private boolean waiting;
 
     private final LoopBodyStore store;
-    final Listener listener;
+    private final Listener listener;
     /** Whether the writer fails instead of waiting while the journal is full. */
-    boolean temporary;
+    private boolean temporary;
     /** Whether the last write ended because the writer {@link #isLimited}. */
-    boolean stoppedAtLimit;
+    private boolean stoppedAtLimit;
 
     private byte[] prefix = {};
     private int length;
@@ -60,7 +60,28 @@ final class ChunkWriter implements BodyWriter {
         this.maxChunkBytes = journal.maxChunkBytes();
         this.store = store;
         this.listener = listener;
-        this.resumeLater = () -> store.loop.execute(() -> store.resumeUnlessLimited(this));
+        this.resumeLater = () -> store.loop().execute(() -> store.resumeUnlessLimited(this));
+    }
+
+    @Nullable
+    ConnectionDiskState disk() {
+        return disk;
+    }
+
+    Listener listener() {
+        return listener;
+    }
+
+    boolean temporary() {
+        return temporary;
+    }
+
+    void setTemporary(boolean temporary) {
+        this.temporary = temporary;
+    }
+
+    boolean stoppedAtLimit() {
+        return stoppedAtLimit;
     }
 
     /** Returns the reason why the body cannot grow to this length, or null. */
@@ -143,7 +164,7 @@ final class ChunkWriter implements BodyWriter {
         }
         failure = error;
         discardOnce();
-        store.loop.execute(() -> {
+        store.loop().execute(() -> {
             Callback<ChunkedBody> callback = finishing;
             finishing = null;
             if (callback != null) {
@@ -163,7 +184,7 @@ final class ChunkWriter implements BodyWriter {
 
     private void discardOnce() {
         if (!ended) {
-            store.counters.increment(Counter.DISCARDED_BODIES);
+            store.counters().increment(Counter.DISCARDED_BODIES);
             end();
             discard();
         }
@@ -249,7 +270,7 @@ final class ChunkWriter implements BodyWriter {
     }
 
     private void replaceBuffer(ByteBuffer next) {
-        store.memory.adjustLater(next.capacity() - buffer.capacity());
+        store.memory().adjustLater(next.capacity() - buffer.capacity());
         if (input != null) {
             input.adjust((long) next.capacity() - buffer.capacity());
         }

@@ -42,7 +42,7 @@ final class ConversionScheduler {
                 waiting.remove(request);
                 running.add(request);
                 request.heldBytes = request.bytes;
-                store.memory.adjustLater(request.bytes);
+                store.memory().adjustLater(request.bytes);
                 request.onGranted.run();
             } else {
                 exhausted.add(share);
@@ -74,7 +74,7 @@ final class ConversionScheduler {
             long released = Math.max(0, heldBytes - keptBytes);
             heldBytes -= released;
             share.release(released);
-            store.memory.adjustLater(-released);
+            store.memory().adjustLater(-released);
             if (waiting.remove(this) || running.remove(this)) {
                 admitLater.run();
             }

@@ -80,7 +80,7 @@ final class JournalChunkReader implements BodyReader {
         if (retained && remaining() > 0 && buffers.isEmpty() && !fetching && sequence.corruption() == null) {
             int index = sequence.indexOf(offset);
             ByteBuffer piece = scheduler.copyBuffer(Math.min(maxBytes, sequence.offset(index + 1) - offset));
-            if (scheduler.journal.tryCopyChunk(sequence.position(index), offset - sequence.offset(index), piece)) {
+            if (scheduler.journal().tryCopyChunk(sequence.position(index), offset - sequence.offset(index), piece)) {
                 offset += piece.remaining();
                 bufferedEnd = offset;
                 return piece;
@@ -105,7 +105,7 @@ final class JournalChunkReader implements BodyReader {
     void startRead() {
         if (!retained || sequence.corruption() != null || bufferedEnd == body.length()) {
             IOException failure = retained ? sequence.corruption() : new IOException("the message has been removed");
-            scheduler.loop.execute(() -> onFetched(failure));
+            scheduler.loop().execute(() -> onFetched(failure));
             return;
         }
         int first = sequence.indexOf(bufferedEnd);
@@ -115,7 +115,7 @@ final class JournalChunkReader implements BodyReader {
             end++;
         }
         Batch batch = new Batch(first, end);
-        scheduler.journal.read(batch.positions, end - first, batch);
+        scheduler.journal().read(batch.positions, end - first, batch);
     }
 
     private final class Batch implements JournalReadCallback {
@@ -145,7 +145,7 @@ final class JournalChunkReader implements BodyReader {
             if (type == JournalRecordType.CHUNK && sequence.skipPrefix(first + chunks.size(), payload)) {
                 chunks.add(payload.slice());
             } else {
-                mismatch = scheduler.journal.corruptionAt(position, "the record is not the expected chunk");
+                mismatch = scheduler.journal().corruptionAt(position, "the record is not the expected chunk");
             }
         }
 
@@ -180,7 +180,7 @@ final class JournalChunkReader implements BodyReader {
         }
         if (failure != null && buffers.isEmpty()) {
             waiting = false;
-            LogEvent.BODY_UNREADABLE.log(LOG, scheduler.failures, scheduler.loop.nanoTime(),
+            LogEvent.BODY_UNREADABLE.log(LOG, scheduler.failures(), scheduler.loop().nanoTime(),
                     "Failed to read a message body from the journal. Cause: {}", failure.toString());
             listener.onFailed(new BrokerError.Unavailable("cannot read the message body from the journal"));
         } else if (buffers.isEmpty() && remaining() > 0) {

@@ -50,9 +50,9 @@ public final class LoopBodyStore implements BodyStore {
 
     private static final int QUANTA_PER_BACKLOG = 4;
 
-    final Loop loop;
-    final LoopCounters counters;
-    final LoopMemoryTracker memory;
+    private final Loop loop;
+    private final LoopCounters counters;
+    private final LoopMemoryTracker memory;
     private final Consumer<Runnable> whenDurable;
     private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
     private final WriterWaitQueue waiting = new WriterWaitQueue();
@@ -75,6 +75,18 @@ public final class LoopBodyStore implements BodyStore {
         this.memory = memory;
         this.whenDurable = whenDurable;
         this.conversions = new ConversionScheduler(this, loop);
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    LoopCounters counters() {
+        return counters;
+    }
+
+    LoopMemoryTracker memory() {
+        return memory;
     }
 
     /** Accounts for the recovered bodies and for all later deletions. Call once, for one of the loops. */
@@ -140,7 +152,7 @@ public final class LoopBodyStore implements BodyStore {
             return null;
         }
         ChunkWriter writer = openWriter(listener, null, null);
-        writer.temporary = true;
+        writer.setTemporary(true);
         return writer;
     }
 
@@ -163,8 +175,8 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     void onPartialBytes(ChunkWriter writer, int deltaBytes) {
-        if (writer.disk != null) {
-            writer.disk.addUploadedBytes(deltaBytes);
+        if (writer.disk() != null) {
+            writer.disk().addUploadedBytes(deltaBytes);
         }
         counters.add(Counter.PARTIAL_BODY_BYTES, deltaBytes);
         memory.budget().partialBodyBytes().add(deltaBytes);
@@ -192,7 +204,7 @@ public final class LoopBodyStore implements BodyStore {
     public void onDiskSharesChanged() {
         for (ChunkWriter writer : writers.stream().sorted(Comparator.comparingInt(ChunkWriter::length).reversed())
                 .toList()) {
-            if (writer.disk != null && writer.disk.mustDiscardUpload()
+            if (writer.disk() != null && writer.disk().mustDiscardUpload()
                     && journal.state().kind() == JournalState.Kind.OPEN) {
                 writer.fail(new BrokerError.Unavailable(
                         "cannot store the message body: " + ResourceAlarmMonitor.DISK_SHARE_REASON));
@@ -215,7 +227,7 @@ public final class LoopBodyStore implements BodyStore {
         if (!open || writer.isLimited()) {
             loop.execute(() -> {
                 if (!writer.hasEnded()) {
-                    writer.listener.onJournalFull(open ? ResourceAlarmMonitor.DISK_SHARE_REASON : state.reason());
+                    writer.listener().onJournalFull(open ? ResourceAlarmMonitor.DISK_SHARE_REASON : state.reason());
                 }
             });
         }
@@ -243,7 +255,7 @@ public final class LoopBodyStore implements BodyStore {
                 await(writer);
             } else if (hasTurn && waiting.contains(writer)) {
                 if (!writer.writeBuffered()) {
-                    if (writer.stoppedAtLimit) { // another loop has used the allowance, so no capacity event follows
+                    if (writer.stoppedAtLimit()) { // another loop has used the allowance, so no capacity event follows
                         scheduleResume();
                     }
                     return;
@@ -266,7 +278,7 @@ public final class LoopBodyStore implements BodyStore {
         if (state.kind() == JournalState.Kind.OPEN) {
             return;
         }
-        List.copyOf(writers).stream().filter(each -> each.temporary)
+        List.copyOf(writers).stream().filter(each -> each.temporary())
                 .forEach(each -> each.fail(new BrokerError.Unavailable(state.reason())));
         writers.forEach(this::reportIfFull);
         long partialBytes = memory.budget().partialBodyBytes().sum();

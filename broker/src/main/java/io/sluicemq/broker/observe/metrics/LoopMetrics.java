@@ -24,17 +24,17 @@ import java.util.Map;
 @LoopOwned
 public final class LoopMetrics {
 
-    public final EventSource events;
-    public final RecentEventBuffer recentEvents;
-    public final BlockingEpisodeBuffer episodes;
-    public final TrafficHistory history;
-    public final ConfirmMetrics confirmMetrics;
+    private final EventSource events;
+    private final RecentEventBuffer recentEvents;
+    private final BlockingEpisodeBuffer episodes;
+    private final TrafficHistory history;
+    private final ConfirmMetrics confirmMetrics;
     /** The durations of the producer blocks that have ended. */
-    public final Histogram blockedNanos = Histogram.ofWaitTimes();
-    public final SlowConsumerReporter slowConsumers;
-    public final UnroutedMessageCounter unrouted = new UnroutedMessageCounter();
-    public final UnroutedProducerLog unroutedProducers = new UnroutedProducerLog();
-    public final Map<String, ProtocolCounters> protocols = new HashMap<>();
+    private final Histogram blockedNanos = Histogram.ofWaitTimes();
+    private final SlowConsumerReporter slowConsumers;
+    private final UnroutedMessageCounter unrouted = new UnroutedMessageCounter();
+    private final UnroutedProducerLog unroutedProducers = new UnroutedProducerLog();
+    private final Map<String, ProtocolCounters> protocols = new HashMap<>();
 
     private final Loop loop;
     private final LoopCounters counters;
@@ -55,6 +55,46 @@ public final class LoopMetrics {
             (int) counters.get(Counter.UNSETTLED_MESSAGES), (int) counters.get(Counter.PARKED_MESSAGES)});
         this.confirmMetrics = new ConfirmMetrics(loop);
         this.slowConsumers = new SlowConsumerReporter(loop, counters, events);
+    }
+
+    public EventSource events() {
+        return events;
+    }
+
+    public RecentEventBuffer recentEvents() {
+        return recentEvents;
+    }
+
+    public BlockingEpisodeBuffer episodes() {
+        return episodes;
+    }
+
+    public TrafficHistory history() {
+        return history;
+    }
+
+    public ConfirmMetrics confirmMetrics() {
+        return confirmMetrics;
+    }
+
+    public Histogram blockedNanos() {
+        return blockedNanos;
+    }
+
+    public SlowConsumerReporter slowConsumers() {
+        return slowConsumers;
+    }
+
+    public UnroutedMessageCounter unrouted() {
+        return unrouted;
+    }
+
+    public UnroutedProducerLog unroutedProducers() {
+        return unroutedProducers;
+    }
+
+    public Map<String, ProtocolCounters> protocols() {
+        return protocols;
     }
 
     /** Returns this loop's share of the counters, including the values that its components keep themselves. */

@@ -79,7 +79,7 @@ public final class TrafficHistory {
         changed.remove(queue);
         sampling.remove(queue);
         release(queue);
-        int[] now = queue.totals.get();
+        int[] now = queue.totals().get();
         Arrays.fill(now, TrafficSeries.COUNTERS, TrafficSeries.COLUMNS, 0);
         addToHost(queue, now);
     }
@@ -95,12 +95,12 @@ public final class TrafficHistory {
         replacements = 0;
         lightestWeight = 0;
         for (TrafficSeries each : List.copyOf(stored)) {
-            each.weight *= DECAY;
-            if (interval - each.lastInterval > TrafficSeries.INTERVALS) {
+            each.setWeight(each.weight() * DECAY);
+            if (interval - each.lastInterval() > TrafficSeries.INTERVALS) {
                 release(each);
             }
         }
-        sample(all, all.totals.get(), interval, LOOP_PRIORITY);
+        sample(all, all.totals().get(), interval, LOOP_PRIORITY);
         sampling = changed;
         changed = new LinkedHashSet<>();
         sampleQueues(interval);
@@ -109,7 +109,7 @@ public final class TrafficHistory {
     private void sampleQueues(int interval) {
         for (int left = BATCH_SIZE; left > 0 && !sampling.isEmpty(); left--) {
             TrafficSeries queue = sampling.removeFirst();
-            int[] now = queue.totals.get();
+            int[] now = queue.totals().get();
             addToHost(queue, now);
             sample(queue, now, interval, 1);
         }
@@ -118,7 +118,7 @@ public final class TrafficHistory {
             return;
         }
         replacements = 0;
-        hosts.values().forEach(host -> sample(host.series, host.series.totals.get(), interval, HOST_PRIORITY));
+        hosts.values().forEach(host -> sample(host.series, host.series.totals().get(), interval, HOST_PRIORITY));
         completed = interval;
         long elapsed = loop.nanoTime() - originNanos;
         int next = (int) Math.max(interval, elapsed / INTERVAL_NANOS) + 1;
@@ -126,41 +126,41 @@ public final class TrafficHistory {
     }
 
     private void addToHost(TrafficSeries queue, int[] now) {
-        HostTraffic host = hosts.computeIfAbsent(queue.virtualHost, name -> {
+        HostTraffic host = hosts.computeIfAbsent(queue.virtualHost(), name -> {
             int[] totals = new int[TrafficSeries.COLUMNS];
             return new HostTraffic(totals, new TrafficSeries(name, totals::clone));
         });
         for (int column = 0; column < now.length; column++) {
-            host.totals[column] += now[column] - queue.last[column];
+            host.totals[column] += now[column] - queue.last()[column];
         }
     }
 
     /** Interval 0 only sets the baseline, which includes recovered messages. */
     private void sample(TrafficSeries series, int[] now, int interval, float priority) {
-        if (interval > 0 && !Arrays.equals(now, series.last)) {
+        if (interval > 0 && !Arrays.equals(now, series.last())) {
             int[] row = series.rowOf(now);
             float activity = 1;
             for (int value : row) {
                 activity += Math.abs((float) value);
             }
-            series.weight = Math.max(series.hasRing() ? series.weight : 0, priority * activity);
+            series.setWeight(Math.max(series.hasRing() ? series.weight() : 0, priority * activity));
             if (series.hasRing() || allocate(series, interval)) {
                 series.write(interval, row);
             } else {
-                series.firstInterval = interval + 1;
+                series.setFirstInterval(interval + 1);
             }
         }
-        series.last = now;
+        series.setLast(now);
     }
 
     private boolean allocate(TrafficSeries series, int interval) {
         if (stored.size() >= maxRings) {
-            if (replacements == MAX_REPLACEMENTS || series.weight <= 2 * lightestWeight) {
+            if (replacements == MAX_REPLACEMENTS || series.weight() <= 2 * lightestWeight) {
                 return false;
             }
-            TrafficSeries lightest = Collections.min(stored, Comparator.comparingDouble(each -> each.weight));
-            lightestWeight = lightest.weight;
-            if (series.weight <= 2 * lightestWeight) {
+            TrafficSeries lightest = Collections.min(stored, Comparator.comparingDouble(each -> each.weight()));
+            lightestWeight = lightest.weight();
+            if (series.weight() <= 2 * lightestWeight) {
                 return false;
             }
             replacements++;
@@ -198,7 +198,7 @@ public final class TrafficHistory {
 
     private List<TrafficSample> read(List<TrafficSeries> parts) {
         int first = parts.stream()
-                .mapToInt(each -> each.firstInterval)
+                .mapToInt(each -> each.firstInterval())
                 .reduce(Math.max(1, completed - TrafficSeries.INTERVALS + 1), Math::max);
         List<TrafficSample> samples = new ArrayList<>();
         for (int interval = first; interval <= completed; interval++) {

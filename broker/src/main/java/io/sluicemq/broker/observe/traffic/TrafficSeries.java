@@ -22,20 +22,56 @@ public final class TrafficSeries {
     private static final int ROWS = INTERVALS + 1;
     static final long RING_BYTES = 64 + (long) ROWS * COLUMNS * Integer.BYTES;
 
-    final String virtualHost;
-    final Supplier<int[]> totals;
-    int[] last = new int[COLUMNS];
+    private final String virtualHost;
+    private final Supplier<int[]> totals;
+    private int[] last = new int[COLUMNS];
     /** The first interval after the latest change that could not be stored. */
-    int firstInterval = 1;
-    int lastInterval;
+    private int firstInterval = 1;
+    private int lastInterval;
     /** The recent peak of traffic and depth, which decides which series keep their ring buffers. */
-    float weight;
+    private float weight;
     private int @Nullable [] ring;
 
     /** @param totals returns the current value of each column in a new array */
     public TrafficSeries(String virtualHost, Supplier<int[]> totals) {
         this.virtualHost = virtualHost;
         this.totals = totals;
+    }
+
+    String virtualHost() {
+        return virtualHost;
+    }
+
+    Supplier<int[]> totals() {
+        return totals;
+    }
+
+    int[] last() {
+        return last;
+    }
+
+    void setLast(int[] last) {
+        this.last = last;
+    }
+
+    int firstInterval() {
+        return firstInterval;
+    }
+
+    void setFirstInterval(int firstInterval) {
+        this.firstInterval = firstInterval;
+    }
+
+    int lastInterval() {
+        return lastInterval;
+    }
+
+    float weight() {
+        return weight;
+    }
+
+    void setWeight(float weight) {
+        this.weight = weight;
     }
 
     boolean hasRing() {

@@ -93,11 +93,11 @@ public final class JournaledMessages {
 
     /** Advances the delivered position; returns whether a journal update must be scheduled. */
     public boolean onDelivered(QueueEntry entry) {
-        if (entry.position <= deliveredUpTo) {
+        if (entry.position() <= deliveredUpTo) {
             return false;
         }
         boolean first = deliveredUpTo == deliveredRecorded;
-        deliveredUpTo = entry.position;
+        deliveredUpTo = entry.position();
         return first;
     }
 
@@ -109,28 +109,28 @@ public final class JournaledMessages {
 
     /** Restores the delivery state of a paged-in entry. */
     public void onPagedIn(QueueEntry entry, long location) {
-        entry.redelivered = entry.isJournaled() && entry.position <= recoveredUpTo;
-        entry.acquired = entry.sequence <= acquiredUpTo;
+        entry.setRedelivered(entry.isJournaled() && entry.position() <= recoveredUpTo);
+        entry.setAcquired(entry.sequence() <= acquiredUpTo);
         Map<Long, Integer> known = isLostOnRestart(location) ? failedTransient : failed;
         if (!known.isEmpty()) {
             Integer count = known.remove(PagedIndex.position(location));
             if (count != null) {
-                entry.redelivered = true;
-                entry.deliveryCount = count;
+                entry.markRedelivered();
+                entry.setDeliveryCount(count);
             }
         }
     }
 
     public void onPagedOut(QueueEntry entry, long location) {
-        if (entry.acquired) {
-            acquiredUpTo = Math.max(acquiredUpTo, entry.sequence);
+        if (entry.acquired()) {
+            acquiredUpTo = Math.max(acquiredUpTo, entry.sequence());
         }
         if (isLostOnRestart(location)) {
-            if (entry.deliveryCount > 0 || entry.redelivered) {
-                failedTransient.put(PagedIndex.position(location), entry.deliveryCount);
+            if (entry.deliveryCount() > 0 || entry.redelivered()) {
+                failedTransient.put(PagedIndex.position(location), entry.deliveryCount());
             }
-        } else if (entry.deliveryCount > 0 || entry.redelivered && entry.position > recoveredUpTo) {
-            failed.put(entry.position, entry.deliveryCount);
+        } else if (entry.deliveryCount() > 0 || entry.redelivered() && entry.position() > recoveredUpTo) {
+            failed.put(entry.position(), entry.deliveryCount());
         }
     }
 
@@ -150,9 +150,9 @@ public final class JournaledMessages {
     /** Like {@link #onPagedIn}, for a message that stays paged. */
     public void copyDeliveryState(QueueEntry copy, long location) {
         int failures = failedDeliveries(location);
-        copy.redelivered = failures >= 0;
-        copy.acquired = copy.sequence <= acquiredUpTo;
-        copy.deliveryCount = Math.max(0, failures);
+        copy.setRedelivered(failures >= 0);
+        copy.setAcquired(copy.sequence() <= acquiredUpTo);
+        copy.setDeliveryCount(Math.max(0, failures));
     }
 
     /** Returns the delivery count of a paged message, or -1 if it has never been delivered. */
@@ -263,7 +263,7 @@ public final class JournaledMessages {
 
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         forEachInMemory(entry -> {
-            long position = PagedIndex.position(entry.position);
+            long position = PagedIndex.position(entry.position());
             if (position >= lowest && position <= highest && candidate.test(position)) {
                 found.accept(position);
             }
@@ -282,11 +282,11 @@ public final class JournaledMessages {
 
     public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
         forEachInMemory(entry -> {
-            long from = PagedIndex.position(entry.position);
+            long from = PagedIndex.position(entry.position());
             long to = relocation.applyAsLong(from);
             if (to >= 0) {
-                moved.onMoved(from, to, entry.share);
-                entry.position += to - from;
+                moved.onMoved(from, to, entry.share());
+                entry.relocateBy(to - from);
             }
         });
         for (PendingDeadLetter each : deadLetters.values()) {
@@ -316,7 +316,7 @@ public final class JournaledMessages {
     }
 
     private void forEachInMemory(Consumer<QueueEntry> each) {
-        for (QueueEntry entry = unsettled.oldest(); entry != null; entry = entry.next) {
+        for (QueueEntry entry = unsettled.oldest(); entry != null; entry = entry.next()) {
             if (entry.hasRecord()) {
                 each.accept(entry);
             }

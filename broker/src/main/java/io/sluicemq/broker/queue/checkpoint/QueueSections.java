@@ -41,7 +41,7 @@ public final class QueueSections {
         if (kind == QueueSnapshot.SCHEDULED) {
             for (int remaining = section.getInt(); remaining > 0; remaining--) {
                 ScheduledMessage entry = ScheduledMessage.decode(section.getShort(), section);
-                out.retain(entry.location, entry.share);
+                out.retain(entry.location(), entry.share());
             }
         } else if (kind == QueueSnapshot.ENTRIES) {
             section.getShort();
@@ -71,7 +71,7 @@ public final class QueueSections {
                 copy.putInt(section.getInt());
                 while (section.hasRemaining()) {
                     ScheduledMessage entry = ScheduledMessage.decode(section.getShort(), section);
-                    entry.location = positions.require(entry.location);
+                    entry.setLocation(positions.require(entry.location()));
                     entry.encode(copy);
                 }
             }

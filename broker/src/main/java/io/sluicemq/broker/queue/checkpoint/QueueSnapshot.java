@@ -120,7 +120,7 @@ public final class QueueSnapshot {
             open(levels, each.level).residents.add(new ResidentEntry(
                     BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
         }
-        for (QueueEntry entry = journaled.unsettled().oldest(); entry != null; entry = entry.next) {
+        for (QueueEntry entry = journaled.unsettled().oldest(); entry != null; entry = entry.next()) {
             if (entry.isJournaled() && entry.isScheduled()) {
                 scheduled.add(ScheduledMessage.of(entry, ready.level(entry)));
             } else if (entry.isJournaled()) {
@@ -192,11 +192,12 @@ public final class QueueSnapshot {
     private static void add(
             PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
         open(levels, number).residents.add(new ResidentEntry(
-                entry.sequence, entry.position, entry.share, entry.message.headerBytes(), entry.message.bodyBytes(),
-                entry.expiresAtMillis));
-        boolean delivered = entry.redelivered || !entry.isReady();
-        if (entry.deliveryCount > 0 || delivered && entry.position > deliveredUpTo) {
-            failed.put(entry.position, entry.deliveryCount);
+                entry.sequence(), entry.position(), entry.share(), entry.queuedMessage().headerBytes(),
+                entry.queuedMessage().bodyBytes(),
+                entry.steadyExpiryMillis()));
+        boolean delivered = entry.redelivered() || !entry.isReady();
+        if (entry.deliveryCount() > 0 || delivered && entry.position() > deliveredUpTo) {
+            failed.put(entry.position(), entry.deliveryCount());
         }
     }
 

@@ -46,8 +46,8 @@ public final class RecoveredHolds {
     void finish(LongUnaryOperator finalPosition) {
         for (Hold hold : byBranch.values()) {
             Set<Long> seen = new HashSet<>();
-            hold.sends.forEach(send -> send.location = finalPosition.applyAsLong(send.location));
-            hold.sends.removeIf(send -> send.location < 0 || !seen.add(send.location));
+            hold.sends.forEach(send -> send.setLocation(finalPosition.applyAsLong(send.location())));
+            hold.sends.removeIf(send -> send.location() < 0 || !seen.add(send.location()));
             List<Long> current =
                     hold.acknowledged.stream().map(finalPosition::applyAsLong).filter(at -> at >= 0).toList();
             hold.acknowledged.clear();

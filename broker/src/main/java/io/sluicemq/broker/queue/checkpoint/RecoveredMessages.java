@@ -239,8 +239,8 @@ public final class RecoveredMessages {
             for (int remaining = section.getInt(); remaining > 0; remaining--) {
                 ScheduledMessage entry = ScheduledMessage.decode(checked(section.getShort()), section);
                 scheduled.add(entry);
-                if (entry.location >= checkpoint) {
-                    markPossibleDuplicate(entry.location);
+                if (entry.location() >= checkpoint) {
+                    markPossibleDuplicate(entry.location());
                 }
             }
             return;
@@ -414,7 +414,7 @@ public final class RecoveredMessages {
         }
         if (!holds.byBranch().isEmpty()) {
             holds.finish(position -> finalPosition(position, moves));
-            holds.sends().forEach(send -> out.retain(send.location, send.share()));
+            holds.sends().forEach(send -> out.retain(send.location(), send.share()));
             markDue(moves, holds.acknowledged()::containsKey);
         }
         LongHashSet duplicates = new LongHashSet();
@@ -468,19 +468,19 @@ public final class RecoveredMessages {
         // After the ready messages, so that one that was already due is not scheduled again.
         List<ScheduledMessage> stillScheduled = new ArrayList<>(scheduled.size());
         for (ScheduledMessage entry : scheduled) {
-            long at = finalPosition(entry.location, moves);
+            long at = finalPosition(entry.location(), moves);
             if (at != MISSING && (!duplicates.contains(at) || seen.add(at))) {
                 if (queueDeleted || marks.containsKey(at)) {
-                    entry.location = at;
+                    entry.setLocation(at);
                     addDeadLetter(entry, marks.get(at), out);
                     continue;
                 }
-                out.retain(at, entry.share);
-                retainedShareBytes += entry.share;
-                if (at != entry.location && entry.location <= deliveredUpTo) {
+                out.retain(at, entry.share());
+                retainedShareBytes += entry.share();
+                if (at != entry.location() && entry.location() <= deliveredUpTo) {
                     stillFailed.put(at, 0);
                 }
-                entry.location = at;
+                entry.setLocation(at);
                 stillScheduled.add(entry);
             }
         }
@@ -497,7 +497,7 @@ public final class RecoveredMessages {
     /** @param mark null for a message that was deleted with its queue */
     private void addDeadLetter(ScheduledMessage entry, @Nullable DeadLetterMark mark, RecordRetainer out) {
         if (mark != null) {
-            out.retain(entry.location, entry.share);
+            out.retain(entry.location(), entry.share());
             deadLetters.add(new RecoveredDeadLetter(entry, mark));
         }
     }
@@ -520,9 +520,9 @@ public final class RecoveredMessages {
     public void forEachPosition(long maxStored, LongConsumer action) {
         forEachStored(maxStored, each -> action.accept(each.position()));
         forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> action.accept(position));
-        scheduled.forEach(entry -> action.accept(entry.location));
-        holds.sends().forEach(send -> action.accept(send.location));
-        deadLetters.forEach(each -> action.accept(each.entry.location));
+        scheduled.forEach(entry -> action.accept(entry.location()));
+        holds.sends().forEach(send -> action.accept(send.location()));
+        deadLetters.forEach(each -> action.accept(each.entry.location()));
     }
 
     public interface ChargeLookup {
@@ -557,9 +557,10 @@ public final class RecoveredMessages {
                 charges.put(position, charge);
             }
         });
-        holds.sends().forEach(send -> send.charge = lookup.chargeOf(send.location, send.metadata().sizeBytes()));
-        scheduled.forEach(entry -> entry.charge = lookup.chargeOf(entry.location, entry.sizeBytes()));
-        deadLetters.forEach(each -> each.entry.charge = lookup.chargeOf(each.entry.location, each.entry.sizeBytes()));
+        holds.sends().forEach(send -> send.setCharge(lookup.chargeOf(send.location(), send.metadata().sizeBytes())));
+        scheduled.forEach(entry -> entry.setCharge(lookup.chargeOf(entry.location(), entry.sizeBytes())));
+        deadLetters
+                .forEach(each -> each.entry.setCharge(lookup.chargeOf(each.entry.location(), each.entry.sizeBytes())));
     }
 
     /** Removes and returns the charges of the ready messages, by position. */
@@ -626,10 +627,11 @@ public final class RecoveredMessages {
     private void markDue(LongUnaryOperator moves, LongPredicate sent) {
         List<ScheduledMessage> unsent = new ArrayList<>();
         for (ScheduledMessage each : scheduled) {
-            if (!sent.test(finalPosition(each.location, moves))) {
+            if (!sent.test(finalPosition(each.location(), moves))) {
                 unsent.add(each);
             } else {
-                add(each.level, each.location, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis);
+                add(each.level(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                        each.expiresAtMillis());
             }
         }
         scheduled = unsent;

@@ -19,7 +19,7 @@ import java.util.List;
 @LoopOwned
 final class IdleConsumers {
 
-    private static final Comparator<QueueConsumer> BY_NUMBER = Comparator.comparingLong(each -> each.number);
+    private static final Comparator<QueueConsumer> BY_NUMBER = Comparator.comparingLong(each -> each.number());
 
     private final ReadyMessages ready;
     private final List<QueueConsumer> all;
@@ -49,28 +49,28 @@ final class IdleConsumers {
 
     void add(QueueConsumer consumer) {
         awake.add(consumer);
-        if (consumer.linkRule == null) { // a link moves its own cursor
+        if (consumer.linkRule() == null) { // a link moves its own cursor
             index = index.with(consumer, consumer.spec().filter());
         }
     }
 
     void remove(QueueConsumer consumer) {
-        consumer.idle = false;
+        consumer.setIdle(false);
         awake.remove(consumer);
         index = index.without(consumer);
     }
 
     void onCaughtUp(QueueConsumer consumer) {
-        if (!consumer.idle && index.contains(consumer)) {
+        if (!consumer.idle() && index.contains(consumer)) {
             lookedUp = isEmpty() ? ready.nextSequences() : lookedUp;
-            consumer.idle = true;
+            consumer.setIdle(true);
             awake.remove(Collections.binarySearch(awake, consumer, BY_NUMBER));
         }
     }
 
     void wake(QueueConsumer consumer) {
-        if (consumer.idle) {
-            consumer.idle = false;
+        if (consumer.idle()) {
+            consumer.setIdle(false);
             awake.add(-1 - Collections.binarySearch(awake, consumer, BY_NUMBER), consumer);
             for (int level = 0; level < lookedUp.length; level++) {
                 consumer.cursor().advanceTo(level, lookedUp[level]);

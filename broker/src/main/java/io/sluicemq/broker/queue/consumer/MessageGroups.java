@@ -159,7 +159,7 @@ public final class MessageGroups {
         }
         QueueConsumer chosen = consumer;
         for (QueueConsumer each : consumers.awake()) {
-            if (each.latestGroup < chosen.latestGroup
+            if (each.latestGroup() < chosen.latestGroup()
                     && !each.browses()
                     && each.rank() == consumer.rank()
                     && (each.canTake()
@@ -173,7 +173,7 @@ public final class MessageGroups {
         }
         if (chosen != consumer && !chosen.canTake()) {
             assign(requireNonNull(entry.group()), chosen);
-            chosen.mayMatch = true;
+            chosen.setMayMatch(true);
             return null;
         }
         return chosen;
@@ -181,7 +181,7 @@ public final class MessageGroups {
 
     public void onDelivered(QueueEntry entry, QueueConsumer consumer) {
         if (entry.group() == null || consumer.hasEnded()
-                || consumer.isPresettled() && entry.queue.options().sharedGroups()) {
+                || consumer.isPresettled() && entry.owner().options().sharedGroups()) {
             return;
         }
         String group = requireNonNull(entry.group());
@@ -191,7 +191,7 @@ public final class MessageGroups {
         }
         if (!consumer.isPresettled()) {
             assignment.unsettled++;
-            entry.inGroup = true;
+            entry.setInGroup(true);
         }
         if (idle.remove(group) != null) {
             (assignment.unsettled > 0 ? active : idle).put(group, assignment);
@@ -223,7 +223,7 @@ public final class MessageGroups {
         }
         if (assignment.owner == null) {
             assignment.owner = consumer;
-            consumer.latestGroup = ++assignments;
+            consumer.setLatestGroup(++assignments);
         }
         return assignment;
     }
@@ -258,13 +258,13 @@ public final class MessageGroups {
     }
 
     private static boolean closesGroup(QueueEntry entry) {
-        Message message = entry.message;
+        Message message = entry.queuedMessage();
         return message.hasContent()
                 && message.format().selectorValue(message, "JMSXGroupSeq") instanceof Integer number && number < 0;
     }
 
     public void onSettled(QueueEntry entry) {
-        entry.inGroup = false;
+        entry.setInGroup(false);
         String group = requireNonNull(entry.group());
         Assignment assignment = active.get(group); // null after the queue was deleted
         if (assignment == null || --assignment.unsettled > 0) {
@@ -273,7 +273,7 @@ public final class MessageGroups {
         active.remove(group);
         if (assignment.owner == null) {
             charge(-bytesOf(group));
-        } else if (assignment.owner.hasEnded() || entry.queue.options().sharedGroups()) {
+        } else if (assignment.owner.hasEnded() || entry.owner().options().sharedGroups()) {
             charge(-bytesOf(group));
             consumers.resetCursors();
         } else {
@@ -291,7 +291,7 @@ public final class MessageGroups {
     /** Frees the consumer's groups that have no unsettled messages. */
     public void onConsumerEnded(QueueConsumer consumer) {
         long freedBytes = 0;
-        for (var groups = idle.entrySet().iterator(); consumer.latestGroup > 0 && groups.hasNext();) {
+        for (var groups = idle.entrySet().iterator(); consumer.latestGroup() > 0 && groups.hasNext();) {
             Map.Entry<String, Assignment> each = groups.next();
             if (each.getValue().owner == consumer) {
                 freedBytes += bytesOf(each.getKey());

@@ -78,7 +78,7 @@ public final class QueueConsumers {
 
     /** Turns an unfiltered consumer into a filtering one. */
     public void startScanning(QueueConsumer consumer) {
-        consumer.scans = true;
+        consumer.setScans(true);
         filtering++;
         consumer.cursor().reset();
         offer(consumer);
@@ -131,7 +131,7 @@ public final class QueueConsumers {
         if (idle == null && consumer.spec().filter() != null) {
             idle = new IdleConsumers(ready, all);
         }
-        consumer.number = ++lastNumber;
+        consumer.setNumber(++lastNumber);
         all.add(consumer);
         if (idle != null) {
             idle.add(consumer);
@@ -174,9 +174,9 @@ public final class QueueConsumers {
         if (consumer.spec().sharedCredit()) {
             sharing--;
         }
-        if (consumer.inRotation) {
+        if (consumer.inRotation()) {
             rotation(consumer.rank()).available.remove(consumer);
-            consumer.inRotation = false;
+            consumer.setInRotation(false);
         }
         return true;
     }
@@ -203,8 +203,8 @@ public final class QueueConsumers {
      * its place only if it still has none at its next turn.
      */
     public void keepTurn(QueueConsumer consumer) {
-        if (!consumer.inRotation && !consumer.hasEnded()) {
-            consumer.inRotation = true;
+        if (!consumer.inRotation() && !consumer.hasEnded()) {
+            consumer.setInRotation(true);
             rotation(consumer.rank()).available.addLast(consumer);
         }
     }
@@ -214,9 +214,9 @@ public final class QueueConsumers {
         if (idle != null) {
             idle.wake(consumer);
         }
-        consumer.mayMatch = true;
-        if (!consumer.inRotation && consumer.canTake() && isEligible(consumer)) {
-            consumer.inRotation = true;
+        consumer.setMayMatch(true);
+        if (!consumer.inRotation() && consumer.canTake() && isEligible(consumer)) {
+            consumer.setInRotation(true);
             rotation(consumer.rank()).available.addLast(consumer);
         }
     }
@@ -230,7 +230,7 @@ public final class QueueConsumers {
     public QueueConsumer[] roundRobin() {
         List<QueueConsumer> awake = awake();
         int start = 0;
-        while (start < awake.size() && awake.get(start).number <= lastServed) {
+        while (start < awake.size() && awake.get(start).number() <= lastServed) {
             start++;
         }
         QueueConsumer[] ordered = new QueueConsumer[awake.size()];
@@ -242,8 +242,8 @@ public final class QueueConsumers {
 
     /** Call when a filtering consumer has examined every ready message. */
     public void onCaughtUp(QueueConsumer consumer) {
-        consumer.mayMatch = false;
-        if (idle != null && !consumer.inRotation) {
+        consumer.setMayMatch(false);
+        if (idle != null && !consumer.inRotation()) {
             idle.onCaughtUp(consumer);
         }
     }
@@ -252,8 +252,8 @@ public final class QueueConsumers {
     public void wakeFor(QueueEntry entry) {
         if (idle == null || idle.isEmpty()) {
             return;
-        } else if (entry.message.hasContent()) {
-            idle.wakeCandidates(entry.queue.propertiesOf(entry.message));
+        } else if (entry.queuedMessage().hasContent()) {
+            idle.wakeCandidates(entry.owner().propertiesOf(entry.queuedMessage()));
         } else {
             idle.wakeAll();
         }
@@ -268,13 +268,13 @@ public final class QueueConsumers {
 
     public void onDelivered(QueueConsumer consumer, boolean grouped) {
         if (filtering > 0 || grouped) {
-            lastServed = consumer.number;
+            lastServed = consumer.number();
         }
     }
 
     void addRefusals(QueueConsumer consumer, int delta) {
         boolean before = consumer.filters();
-        consumer.refusals += delta;
+        consumer.addRefusals(delta);
         if (before == consumer.filters() || consumer.hasEnded()) {
             return;
         }
@@ -313,10 +313,10 @@ public final class QueueConsumers {
             for (QueueConsumer consumer : roundRobin()) {
                 if (grouped || consumer.filters()) {
                     // A browser may have seen it already.
-                    if (!consumer.browses() && (!entry.message.hasContent()
+                    if (!consumer.browses() && (!entry.queuedMessage().hasContent()
                             || consumer.matchCost(entry) > MessageFilter.INLINE_COST
                             || consumer.matches(entry))) {
-                        consumer.cursor().onRequeued(level, entry.sequence);
+                        consumer.cursor().onRequeued(level, entry.sequence());
                     }
                     offer(consumer);
                 }
@@ -357,7 +357,7 @@ public final class QueueConsumers {
                     available.addLast(consumer);
                     continue;
                 }
-                consumer.inRotation = false;
+                consumer.setInRotation(false);
                 if (consumer.canTake() && isEligible(consumer)) {
                     return consumer;
                 }

@@ -34,10 +34,10 @@ public final class UndeliverableHereIndex {
         if (consumer.hasEnded() || entry.isRefusedBy(consumer)) {
             return;
         }
-        QueueConsumer[] others = entry.refusedBy == null ? NONE : live(entry.refusedBy);
+        QueueConsumer[] others = entry.refusedBy() == null ? NONE : live(entry.refusedBy());
         QueueConsumer[] all = Arrays.copyOf(others, others.length + 1);
         all[others.length] = consumer;
-        entry.refusedBy = all;
+        entry.setRefusedBy(all);
         consumers.addRefusals(consumer, 1);
     }
 
@@ -53,8 +53,8 @@ public final class UndeliverableHereIndex {
     }
 
     public void onRemoved(QueueEntry entry) {
-        release(requireNonNull(entry.refusedBy));
-        entry.refusedBy = null;
+        release(requireNonNull(entry.refusedBy()));
+        entry.setRefusedBy(null);
     }
 
     private void release(QueueConsumer[] all) {
@@ -64,9 +64,9 @@ public final class UndeliverableHereIndex {
     }
 
     public void onPagedOut(QueueEntry entry, long location) {
-        if (entry.refusedBy != null) {
-            paged.put(PagedIndex.position(location), entry.refusedBy);
-            entry.refusedBy = null;
+        if (entry.refusedBy() != null) {
+            paged.put(PagedIndex.position(location), entry.refusedBy());
+            entry.setRefusedBy(null);
         }
     }
 
@@ -77,7 +77,7 @@ public final class UndeliverableHereIndex {
 
     public void onPagedIn(QueueEntry entry, long location) {
         if (!paged.isEmpty()) {
-            entry.refusedBy = paged.remove(PagedIndex.position(location));
+            entry.setRefusedBy(paged.remove(PagedIndex.position(location)));
         }
     }
 
@@ -106,14 +106,14 @@ public final class UndeliverableHereIndex {
 
     /** Removes a consumer's marks from ready messages. Those on unsettled messages are removed lazily. */
     public void onConsumerEnded(QueueConsumer consumer, ReadyMessages ready) {
-        if (consumer.refusals == 0) {
+        if (consumer.refusals() == 0) {
             return;
         }
         for (int level = 0; level < ready.levels(); level++) {
             ready.forEachResident(level, entry -> {
                 if (entry.isRefusedBy(consumer)) {
-                    QueueConsumer[] live = live(requireNonNull(entry.refusedBy));
-                    entry.refusedBy = live.length == 0 ? null : live;
+                    QueueConsumer[] live = live(requireNonNull(entry.refusedBy()));
+                    entry.setRefusedBy(live.length == 0 ? null : live);
                 }
             });
         }

@@ -49,41 +49,41 @@ public final class AckHandler {
     public boolean settle(QueueEntry entry, Outcome requested, @Nullable Completion completion, boolean committed) {
         // Moving a message to its own queue would deliver it to the same consumer forever.
         boolean circulates = requested.removalReason() instanceof RemovalReason reason
-                && queue.dequeue.deadLetterReason(entry, reason) == DeadLetterEvent.Reason.POISONED
+                && queue.dequeue().deadLetterReason(entry, reason) == DeadLetterEvent.Reason.POISONED
                 && queue.name().equals(QueueOptions.POISON_QUEUE);
         boolean retries = requested == Outcome.POISONED && queue.options().redelivery().includesPoison()
-                && (!queue.options().hasDeliveryLimit() || entry.deliveryCount < queue.options().deliveryLimit());
+                && (!queue.options().hasDeliveryLimit() || entry.deliveryCount() < queue.options().deliveryLimit());
         Outcome outcome = retries ? Outcome.REQUEUED : circulates ? Outcome.RETURNED_ELSEWHERE : requested;
         RemovalReason removal = outcome.removalReason();
         QueueConsumer consumer = entry.assignedConsumer();
-        consumer.onSettled(entry.message.sizeBytes());
+        consumer.onSettled(entry.queuedMessage().sizeBytes());
         dispatcher.onSettled(entry);
-        queue.unacked.remove(entry);
+        queue.unacked().remove(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
         if (queue.isRemoved()) {
             // The queue's deletion record may not be durable yet. It does not cover a committed rejection.
-            queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, !committed || outcome.isFinal(),
+            queue.dequeue().remove(entry, RemovalReason.QUEUE_DELETED, !committed || outcome.isFinal(),
                     completion);
             return false;
         }
-        if (!outcome.isFinal() && entry.message.chunks() != null
-                && queue.journal.quarantineIfCorrupt(entry.message)) {
+        if (!outcome.isFinal() && entry.queuedMessage().chunks() != null
+                && queue.journal().quarantineIfCorrupt(entry.queuedMessage())) {
             removal = RemovalReason.CORRUPT;
         }
         boolean acquiredBefore = entry.acquiredBefore();
         if (removal != null) {
-            queue.dequeue.remove(entry, removal, committed && outcome.isFinal(), completion);
+            queue.dequeue().remove(entry, removal, committed && outcome.isFinal(), completion);
         }
-        entry.acquired |= outcome == Outcome.RETURNED || outcome == Outcome.RETURNED_ELSEWHERE;
+        entry.setAcquired(entry.acquired() || outcome == Outcome.RETURNED || outcome == Outcome.RETURNED_ELSEWHERE);
         boolean failed = outcome == Outcome.REQUEUED || outcome == Outcome.REQUEUED_ELSEWHERE;
         boolean requeued = removal == null && (!failed || countFailure(entry, completion));
         if (requeued) {
-            if (failed ? entry.deliveryCount >= LOOP_FAILURES : !consumer.hasEnded() && !consumer.isStopped()) {
-                queue.rates.countRetried();
+            if (failed ? entry.deliveryCount() >= LOOP_FAILURES : !consumer.hasEnded() && !consumer.isStopped()) {
+                queue.rates().countRetried();
             }
             queue.observers().onRequeued(entry, failed);
             if (isUndeliverableHere(outcome)) {
-                queue.undeliverable.add(entry, consumer);
+                queue.undeliverable().add(entry, consumer);
             }
             if (queue.options().redelivery().isEnabled() && backsOff(outcome, consumer, acquiredBefore)) {
                 redeliveries.add(entry);
@@ -94,14 +94,14 @@ public final class AckHandler {
                 completion.succeed(queue.loop());
             }
         }
-        if (entry.inGroup) {
-            queue.groups.onSettled(entry);
+        if (entry.inGroup()) {
+            queue.groups().onSettled(entry);
         }
-        if (consumer.listener != null) {
-            consumer.listener.onSettled(!requeued);
+        if (consumer.listener() != null) {
+            consumer.listener().onSettled(!requeued);
         }
         if (!consumer.hasEnded()) {
-            queue.consumers.offer(consumer);
+            queue.consumers().offer(consumer);
         }
         return requeued;
     }
@@ -122,21 +122,21 @@ public final class AckHandler {
     /** Makes a paged message unacknowledged without a consumer, because a recovered XA branch has consumed it. */
     public QueueEntry holdRecovered(int level, long sequence, Message placeholder) {
         QueueEntry entry = pager.extract(level, sequence, placeholder);
-        queue.pending.onRemoved(entry);
+        queue.pending().onRemoved(entry);
         entry.markDelayed();
-        queue.unacked.add(entry);
+        queue.unacked().add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
         return entry;
     }
 
     /** Removes or requeues an entry from {@link #holdRecovered}. The caller must dispatch afterwards. */
     public void settleRecovered(QueueEntry entry, boolean commit) {
-        queue.unacked.remove(entry);
+        queue.unacked().remove(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
         if (queue.isRemoved()) {
-            queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, null);
+            queue.dequeue().remove(entry, RemovalReason.QUEUE_DELETED, true, null);
         } else if (commit) {
-            queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, false, null);
+            queue.dequeue().remove(entry, RemovalReason.ACKNOWLEDGED, false, null);
         } else if (countFailure(entry, null)) {
             requeue(entry);
         }
@@ -149,15 +149,15 @@ public final class AckHandler {
 
     /** Counts a failed delivery; at the delivery limit, dead-letters the message and returns false. */
     private boolean countFailure(QueueEntry entry, @Nullable Completion completion) {
-        entry.redelivered = true;
-        entry.deliveryCount = Math.min(entry.deliveryCount + 1, MAX_DELIVERY_COUNT);
+        entry.markRedelivered();
+        entry.setDeliveryCount(Math.min(entry.deliveryCount() + 1, MAX_DELIVERY_COUNT));
         QueueOptions options = queue.options();
-        if (options.hasDeliveryLimit() && entry.deliveryCount > options.deliveryLimit()) {
-            queue.dequeue.remove(entry, RemovalReason.DELIVERY_LIMIT, false, completion);
+        if (options.hasDeliveryLimit() && entry.deliveryCount() > options.deliveryLimit()) {
+            queue.dequeue().remove(entry, RemovalReason.DELIVERY_LIMIT, false, completion);
             return false;
         }
         if (entry.isJournaled()) {
-            queue.journal.recordFailedDelivery(entry.position, entry.deliveryCount);
+            queue.journal().recordFailedDelivery(entry.position(), entry.deliveryCount());
         }
         return true;
     }
@@ -167,28 +167,28 @@ public final class AckHandler {
             queue.reschedule(entry);
             return;
         }
-        queue.onReady(queue.ready.level(entry), entry.sequence);
-        pager.topics().addToRing(entry.message.charge(), queue.ready.level(entry), entry.sequence, 0, true);
-        if (!entry.message.hasContent() || queue.ready.belongsInPagedIndex(entry)) {
+        queue.onReady(queue.ready().level(entry), entry.sequence());
+        pager.topics().addToRing(entry.queuedMessage().charge(), queue.ready().level(entry), entry.sequence(), 0, true);
+        if (!entry.queuedMessage().hasContent() || queue.ready().belongsInPagedIndex(entry)) {
             requeuePaged(entry);
             return;
         }
         entry.markReady();
-        queue.search.onRequeued(queue.ready.level(entry), entry.sequence);
-        queue.pending.requeue(entry);
-        queue.consumers.onRequeued(entry, queue.ready.level(entry), queue.groups.anyReady());
-        if (entry.expiresAtMillis != QueueEntry.NEVER) {
+        queue.search().onRequeued(queue.ready().level(entry), entry.sequence());
+        queue.pending().requeue(entry);
+        queue.consumers().onRequeued(entry, queue.ready().level(entry), queue.groups().anyReady());
+        if (entry.steadyExpiryMillis() != QueueEntry.NEVER) {
             expiry.track(entry);
         }
     }
 
     /** Requeues a message that is paged out or sorts after a paged one. */
     private void requeuePaged(QueueEntry entry) {
-        int level = queue.ready.level(entry);
-        queue.pending.onAdded(entry);
-        queue.consumers.onRequeued(entry, level, queue.groups.anyReady());
-        dispatcher.onRequeuedPaged(level, entry.sequence);
-        queue.search.onRequeued(level, entry.sequence);
+        int level = queue.ready().level(entry);
+        queue.pending().onAdded(entry);
+        queue.consumers().onRequeued(entry, level, queue.groups().anyReady());
+        dispatcher.onRequeuedPaged(level, entry.sequence());
+        queue.search().onRequeued(level, entry.sequence());
         pager.requeue(entry);
         expiry.trackPaged();
     }

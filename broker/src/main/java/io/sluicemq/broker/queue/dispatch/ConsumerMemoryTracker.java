@@ -61,25 +61,25 @@ final class ConsumerMemoryTracker {
             return;
         }
         // Stalled readers must not use up the memory that the producers of their stream need.
-        if (queue.memory.isLow() || (consumer.stream != null && queue.memory.isTight())) {
+        if (queue.memory().isLow() || (consumer.stream() != null && queue.memory().isTight())) {
             consumer.shrinkWindow();
         }
         if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {
-            consumer.unsent.add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
+            consumer.unsent().add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
                     message.chunks() != null && message.chunks().heapBytes() == 0,
-                    queue.memory.holdOutput(consumer.client(), message, consumer.leavesMessagesCharged()));
+                    queue.memory().holdOutput(consumer.client(), message, consumer.leavesMessagesCharged()));
         }
     }
 
     private static int entryBytes(QueueConsumer consumer, Message message) {
-        return consumer.stream == null ? UnackedAllowance.entryBytes(message) : UnackedAllowance.STREAM_ENTRY_BYTES;
+        return consumer.stream() == null ? UnackedAllowance.entryBytes(message) : UnackedAllowance.STREAM_ENTRY_BYTES;
     }
 
     /** Charges the unsent bytes that neither the queue nor a hold accounts for. This may resume producers. */
     void updateInFlight(QueueConsumer consumer) {
         if (!consumer.leavesMessagesCharged()) {
-            queue.memory.adjust(
-                    consumer.unsent.recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));
+            queue.memory().adjust(
+                    consumer.unsent().recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));
         }
     }
 
@@ -87,28 +87,27 @@ final class ConsumerMemoryTracker {
     private Holder holderOf(@Nullable ConnectionIdentity client) {
         return client != null && client.holder() instanceof Holder connection
                 ? new Holder(connection.parent(), connection.kind(), connection.name() + " on queue " + queue.name())
-                : queue.holder;
+                : queue.holder();
     }
 
     private UnackedAllowance allowance(QueueConsumer consumer) {
-        if (consumer.allowance == null) {
+        if (consumer.allowance() == null) {
             if (allowances == null) {
                 allowances = new IdentityHashMap<>(1);
             }
-            consumer.allowance = allowances.computeIfAbsent(
-                    consumer.client(), client -> queue.services.newAllowance(
-                            holderOf(client),
-                            this::resume));
-            consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
+            UnackedAllowance allowance = allowances.computeIfAbsent(
+                    consumer.client(), client -> queue.services().newAllowance(holderOf(client), this::resume));
+            consumer.setAllowance(allowance);
+            allowance.addConsumers(consumer.hasEnded() ? 0 : 1);
         }
-        return consumer.allowance;
+        return consumer.allowance();
     }
 
     private void resume() {
         // Use a separate task: the caller may be in the middle of a settlement.
         queue.loop().execute(() -> {
             if (!queue.isRemoved()) {
-                queue.consumers.all().forEach(queue.consumers::offer);
+                queue.consumers().all().forEach(queue.consumers()::offer);
                 dispatch.run();
             }
         });
@@ -119,12 +118,12 @@ final class ConsumerMemoryTracker {
      * A consumer that has only prefetched its messages continues when it acknowledges them.
      */
     void failStalledConsumers() {
-        if (!mayBeExhausted || queue.ready.size() == 0) {
+        if (!mayBeExhausted || queue.ready().size() == 0) {
             return;
         }
         mayBeExhausted = false;
-        for (QueueConsumer consumer : queue.consumers.all()) {
-            if (consumer.allowance != null && consumer.allowance.isExhausted()) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
+            if (consumer.allowance() != null && consumer.allowance().isExhausted()) {
                 mayBeExhausted = true;
                 if (isStalled(consumer) && consumer.unsettled() >= MIN_STALLED_MESSAGES
                         && consumer.accumulatesUnsettled()) {
@@ -139,15 +138,16 @@ final class ConsumerMemoryTracker {
     }
 
     private boolean isStalled(QueueConsumer consumer) {
-        return !consumer.limitReported && consumer.isLocal() && consumer.awaitsAllowance() && queue.ready.size() > 0
-                && (consumer.stream == null || consumer.cursor().next(0) < queue.ready.nextSequence(0));
+        return !consumer.limitReported() && consumer.isLocal() && consumer.awaitsAllowance() && queue.ready().size() > 0
+                && (consumer.stream() == null || consumer.cursor().next(0) < queue.ready().nextSequence(0));
     }
 
     /** Counts the timer's runs instead of reading the clock, so that a pause of the broker fails no consumer. */
     private void countStalledSecond() {
-        for (QueueConsumer consumer : queue.consumers.all()) {
-            consumer.stalledSeconds = isStalled(consumer) && consumer.isWindowOpen() ? consumer.stalledSeconds + 1 : 0;
-            if (consumer.stalledSeconds > SHORTAGE_TIMEOUT_SECONDS) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
+            consumer.setStalledSeconds(
+                    isStalled(consumer) && consumer.isWindowOpen() ? consumer.stalledSeconds() + 1 : 0);
+            if (consumer.stalledSeconds() > SHORTAGE_TIMEOUT_SECONDS) {
                 queue.loop().execute(() -> failUnlessPrefetching(consumer));
             }
         }
@@ -157,14 +157,14 @@ final class ConsumerMemoryTracker {
     /** Only the client's loop knows whether there is a transaction, and whether the broker delays its commit. */
     private void failUnlessPrefetching(QueueConsumer consumer) {
         boolean accumulates = consumer.accumulatesUnsettled();
-        boolean timedOut = consumer.stalledSeconds > BATCH_TIMEOUT_SECONDS;
+        boolean timedOut = consumer.stalledSeconds() > BATCH_TIMEOUT_SECONDS;
         consumer.send(queue.loop(), () -> {
             if (consumer.client().isProducerBlocked()) {
-                consumer.clientLoop().send(queue.loop(), () -> consumer.stalledSeconds = 0);
+                consumer.clientLoop().send(queue.loop(), () -> consumer.setStalledSeconds(0));
             } else if (accumulates || consumer.sink().isPulling()
-                    || (timedOut && (consumer.stream != null || consumer.sink().isTransacted()))) {
+                    || (timedOut && (consumer.stream() != null || consumer.sink().isTransacted()))) {
                 consumer.clientLoop().send(queue.loop(), () -> {
-                    if (consumer.stalledSeconds > SHORTAGE_TIMEOUT_SECONDS && isStalled(consumer)) {
+                    if (consumer.stalledSeconds() > SHORTAGE_TIMEOUT_SECONDS && isStalled(consumer)) {
                         fail(consumer);
                     }
                 });
@@ -173,10 +173,10 @@ final class ConsumerMemoryTracker {
     }
 
     private void fail(QueueConsumer consumer) {
-        consumer.limitReported = true;
+        consumer.setLimitReported(true);
         String reason = "the memory for unacknowledged messages is exhausted after " + consumer.unsettled()
                 + " messages; commit or acknowledge more often, lower the prefetch, or raise limits.message-memory";
-        queue.services.limitAudit()
+        queue.services().limitAudit()
                 .accept("delivery from " + queue + " to " + consumer.client() + ", because " + reason);
         // Use a separate task: a protocol on this loop requeues the deliveries at once.
         queue.loop().execute(() -> consumer.send(queue.loop(), () -> consumer.sink().onUnacknowledgedLimit(reason)));
@@ -188,25 +188,26 @@ final class ConsumerMemoryTracker {
     }
 
     void onSettled(QueueConsumer consumer, Message message) {
-        if (consumer.allowance != null) {
-            consumer.allowance.remove(entryBytes(consumer, message));
-            removeIfUnused(consumer, consumer.allowance);
+        if (consumer.allowance() != null) {
+            consumer.allowance().remove(entryBytes(consumer, message));
+            removeIfUnused(consumer, consumer.allowance());
         }
         consumer.releaseIfUnused(queue.loop());
     }
 
     /** Call once, after {@link QueueConsumer#end}. The protocol has its own holds for what it is still sending. */
     void onEnded(QueueConsumer consumer) {
-        if (consumer.allowance != null) {
-            consumer.allowance.consumers--;
-            removeIfUnused(consumer, consumer.allowance);
+        if (consumer.allowance() != null) {
+            consumer.allowance().addConsumers(-1);
+            removeIfUnused(consumer, consumer.allowance());
         }
-        if (consumer.unsent.chunkedBytes() == 0) {
-            consumer.unsent.releaseUpTo(Long.MAX_VALUE);
+        if (consumer.unsent().chunkedBytes() == 0) {
+            consumer.unsent().releaseUpTo(Long.MAX_VALUE);
         } else {
             // The protocol must first receive the deliveries that are on their way, and open their bodies.
             queue.loop().execute(() -> consumer.send(queue.loop(),
-                    () -> consumer.clientLoop().send(queue.loop(), () -> consumer.unsent.releaseUpTo(Long.MAX_VALUE))));
+                    () -> consumer.clientLoop().send(queue.loop(),
+                            () -> consumer.unsent().releaseUpTo(Long.MAX_VALUE))));
         }
         updateInFlight(consumer);
         consumer.releaseIfUnused(queue.loop());
@@ -221,11 +222,11 @@ final class ConsumerMemoryTracker {
 
     private void chargeDeletedQueue(long deltaBytes) {
         deletedQueueBytes += deltaBytes;
-        queue.services.topologyMemory().ledger().share(queue.holder).acquire(deltaBytes);
+        queue.services().topologyMemory().ledger().share(queue.holder()).acquire(deltaBytes);
     }
 
     private void removeIfUnused(QueueConsumer consumer, UnackedAllowance allowance) {
-        if (allowances != null && allowance.consumers == 0 && allowance.messages() == 0) {
+        if (allowances != null && allowance.consumers() == 0 && allowance.messages() == 0) {
             allowances.remove(consumer.client());
             if (deletedQueueBytes > 0 && allowances.isEmpty()) {
                 chargeDeletedQueue(-deletedQueueBytes);

@@ -44,7 +44,7 @@ public final class ConsumerTimeoutMonitor {
     }
 
     private long timeoutMillis(QueueConsumer consumer) {
-        return consumer.timeoutMillis > 0 ? consumer.timeoutMillis : queueTimeoutMillis;
+        return consumer.timeoutMillis() > 0 ? consumer.timeoutMillis() : queueTimeoutMillis;
     }
 
     public void onDispatched(QueueEntry entry) {
@@ -56,19 +56,19 @@ public final class ConsumerTimeoutMonitor {
             tracked = new LinkedHashMap<>();
         }
         tracked.computeIfAbsent(consumer, TrackedConsumer::new).dispatchNanos.put(entry, queue.loop().nanoTime());
-        queue.memory.adjust(ENTRY_BYTES);
+        queue.memory().adjust(ENTRY_BYTES);
     }
 
     public void onSettled(QueueEntry entry) {
-        TrackedConsumer owner = tracked == null ? null : tracked.get(entry.consumer);
+        TrackedConsumer owner = tracked == null ? null : tracked.get(entry.consumer());
         if (owner == null || owner.dispatchNanos.remove(entry) == null) {
             return;
         }
         if (owner.dispatchNanos.isEmpty()) {
             owner.timer.cancel();
-            requireNonNull(tracked).remove(entry.consumer);
+            requireNonNull(tracked).remove(entry.consumer());
         }
-        queue.memory.adjust(-ENTRY_BYTES);
+        queue.memory().adjust(-ENTRY_BYTES);
     }
 
     private final class TrackedConsumer {
@@ -94,14 +94,14 @@ public final class ConsumerTimeoutMonitor {
             long millis = timeoutMillis(consumer);
             if (millis <= 0 || queue.isRemoved()) {
                 requireNonNull(tracked).remove(consumer);
-                queue.memory.adjust(-ENTRY_BYTES * dispatchNanos.size());
+                queue.memory().adjust(-ENTRY_BYTES * dispatchNanos.size());
                 return;
             }
             long ageNanos = queue.loop().nanoTime() - dispatchNanos.firstEntry().getValue();
             long remainingNanos = TimeUnit.MILLISECONDS.toNanos(millis) - ageNanos;
             schedule(remainingNanos > 0 ? remainingNanos : REPEAT_NANOS);
             if (remainingNanos <= 0) {
-                queue.services.limitAudit().accept("delivery from " + queue + " over the consumer timeout");
+                queue.services().limitAudit().accept("delivery from " + queue + " over the consumer timeout");
                 String reason = "Timeout value used: " + millis + " ms, for queue '" + queue.name() + "'";
                 consumer.send(queue.loop(), () -> consumer.sink().onAckTimeout(reason));
             }

@@ -48,7 +48,7 @@ final class DispatchThrottle {
 
     void offerAfterPause(QueueConsumer consumer) {
         waiting.add(consumer);
-        dispatcher.limitingRate.publish(limiter.rate().messagesPerSecond());
+        dispatcher.limitingRateRef().publish(limiter.rate().messagesPerSecond());
     }
 
     void onDelivered(QueueConsumer consumer) {
@@ -56,7 +56,7 @@ final class DispatchThrottle {
             limiter.reserve(queue.loop(), 1, 0);
             if (!paused && limiter.backlogNanos(queue.loop().nanoTime()) > 0) {
                 paused = true;
-                queue.services.counters().add(Counter.DISPATCH_RATE_WAITS, 1);
+                queue.services().counters().add(Counter.DISPATCH_RATE_WAITS, 1);
                 limiter.reserve(queue.loop(), 0, 0).await(this::resume);
             }
         }
@@ -73,8 +73,8 @@ final class DispatchThrottle {
             }
             dispatcher.onReadCompleted();
         }
-        if (!paused || queue.ready.size() == 0) {
-            dispatcher.limitingRate.publish(0L);
+        if (!paused || queue.ready().size() == 0) {
+            dispatcher.limitingRateRef().publish(0L);
         }
     }
 }

@@ -42,7 +42,7 @@ public final class Dispatcher {
     private final @Nullable StreamScanner streamScanner;
 
     private final QueuePager pager;
-    final SnapshotRef<Long> limitingRate = new SnapshotRef<>(0L);
+    private final SnapshotRef<Long> limitingRate = new SnapshotRef<>(0L);
     private boolean dispatching;
     private boolean dispatchAgain;
     private boolean suspended;
@@ -58,6 +58,10 @@ public final class Dispatcher {
         this.scanner = new SelectorScanner(queue, pager, this);
         this.gets = new PendingGets(queue, this);
         this.consumerMemory = new ConsumerMemoryTracker(queue, this::dispatch);
+    }
+
+    SnapshotRef<Long> limitingRateRef() {
+        return limitingRate;
     }
 
     /** Suspends deliveries while ready messages may be obsolete. Call {@link #onReadCompleted} after resuming. */
@@ -90,7 +94,7 @@ public final class Dispatcher {
 
     /** Returns whether only the dispatch rate may keep a message from the consumer. */
     boolean awaitsRate(QueueConsumer consumer) {
-        return isThrottled(consumer) && consumer.hasDemand() && queue.ready.size() > 0 && !dispatching && !suspended;
+        return isThrottled(consumer) && consumer.hasDemand() && queue.ready().size() > 0 && !dispatching && !suspended;
     }
 
     public boolean isSuspended() {
@@ -105,7 +109,7 @@ public final class Dispatcher {
             dispatchAgain = true;
             return;
         }
-        if (suspended || queue.dequeue.isDeadLetterBacklogFull()) {
+        if (suspended || queue.dequeue().isDeadLetterBacklogFull()) {
             drains.check();
             return; // resumed when the dead-letter backlog shrinks
         }
@@ -122,7 +126,7 @@ public final class Dispatcher {
         } finally {
             dispatching = false;
         }
-        if (queue.ready.size() > 0) {
+        if (queue.ready().size() > 0) {
             readAhead();
             requestCredit();
             consumerMemory.failStalledConsumers();
@@ -136,16 +140,16 @@ public final class Dispatcher {
     }
 
     public void dispatchNew() {
-        queue.consumers.offerFiltering(queue.groups.anyReady(), scanner.isReading());
+        queue.consumers().offerFiltering(queue.groups().anyReady(), scanner.isReading());
         dispatch();
     }
 
     /** Dispatches a newly paged message, which only filtering consumers can take out of order. */
     public void dispatchNewPaged() {
         // All consumers filter while a group that is delayed, or whose owner is slow, occupies the resident messages.
-        boolean grouped = queue.groups.anyReady() || queue.groups.anyDelayed();
-        if (grouped || queue.consumers.hasFiltering()) {
-            queue.consumers.offerFiltering(grouped, scanner.isReading());
+        boolean grouped = queue.groups().anyReady() || queue.groups().anyDelayed();
+        if (grouped || queue.consumers().hasFiltering()) {
+            queue.consumers().offerFiltering(grouped, scanner.isReading());
             dispatch();
         } else {
             consumerMemory.failStalledConsumers();
@@ -153,12 +157,12 @@ public final class Dispatcher {
     }
 
     private boolean dispatchOne() {
-        boolean headResident = queue.ready.first() != null;
-        boolean grouped = queue.groups.anyReady();
-        if (!headResident && (queue.ready.size() == 0 || !grouped && !queue.consumers.hasFiltering())) {
+        boolean headResident = queue.ready().first() != null;
+        boolean grouped = queue.groups().anyReady();
+        if (!headResident && (queue.ready().size() == 0 || !grouped && !queue.consumers().hasFiltering())) {
             return false;
         }
-        QueueConsumer consumer = queue.consumers.next(!headResident && !grouped);
+        QueueConsumer consumer = queue.consumers().next(!headResident && !grouped);
         if (consumer == null) {
             return false;
         }
@@ -175,32 +179,32 @@ public final class Dispatcher {
         if (entry == null) {
             if (!filters) {
                 // All resident messages had expired; keep the consumer available for the next page-in.
-                queue.consumers.offer(consumer);
+                queue.consumers().offer(consumer);
             }
             if (filters && !consumer.isScanPending()) {
-                queue.consumers.onCaughtUp(consumer); // it rejoins the rotation after the next enqueue or read
+                queue.consumers().onCaughtUp(consumer); // it rejoins the rotation after the next enqueue or read
             }
             return true;
         }
-        if (!filters && !(consumer.linkRule == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
-            queue.consumers.startScanning(consumer);
+        if (!filters && !(consumer.linkRule() == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
+            queue.consumers().startScanning(consumer);
             return true;
         }
         if (consumer.browses()) {
             deliverCopy(entry, consumer);
-            queue.consumers.offer(consumer);
+            queue.consumers().offer(consumer);
             return true;
         }
-        QueueConsumer receiver = queue.groups.chooseConsumer(entry, consumer);
+        QueueConsumer receiver = queue.groups().chooseConsumer(entry, consumer);
         if (receiver == null) {
-            queue.consumers.offer(consumer);
+            queue.consumers().offer(consumer);
             return true;
         }
         take(entry, receiver);
-        queue.consumers.offer(receiver);
-        queue.consumers.offer(consumer);
+        queue.consumers().offer(receiver);
+        queue.consumers().offer(consumer);
         if (!filters) {
-            queue.consumers.keepTurn(consumer);
+            queue.consumers().keepTurn(consumer);
         }
         entry.deliver(queue.loop());
         return true;
@@ -208,21 +212,21 @@ public final class Dispatcher {
 
     @Nullable
     QueueEntry nextUnexpired() {
-        QueueEntry entry = queue.ready.first();
+        QueueEntry entry = queue.ready().first();
         while (entry != null && removeIfUntimely(entry)) {
-            entry = queue.ready.first();
+            entry = queue.ready().first();
         }
         return entry;
     }
 
     /** Evicts a resident message that has expired, or schedules one that is not due. Returns whether it did. */
     private boolean removeIfUntimely(QueueEntry entry) {
-        if (queue.pending.hasExpiring() && isExpired(entry)) {
-            queue.dequeue.evict(entry, RemovalReason.EXPIRED);
+        if (queue.pending().hasExpiring() && isExpired(entry)) {
+            queue.dequeue().evict(entry, RemovalReason.EXPIRED);
         } else if (isEarly(entry)) {
-            queue.pending.remove(entry);
+            queue.pending().remove(entry);
             queue.reschedule(entry);
-            queue.expiryIndex.onRemoved(entry);
+            queue.expiryIndex().onRemoved(entry);
         } else {
             return false;
         }
@@ -230,8 +234,8 @@ public final class Dispatcher {
     }
 
     private boolean isEarly(QueueEntry entry) {
-        return queue.mayHaveEarly && entry.message.notBeforeMillis() != 0
-                && entry.message.notBeforeMillis() > queue.loop().currentTimeMillis() && !isExpired(entry);
+        return queue.mayHaveEarly() && entry.queuedMessage().notBeforeMillis() != 0
+                && entry.queuedMessage().notBeforeMillis() > queue.loop().currentTimeMillis() && !isExpired(entry);
     }
 
     @Nullable
@@ -241,26 +245,26 @@ public final class Dispatcher {
             entry = scanner.next(consumer);
         }
         if (entry != null) {
-            consumer.cursor().markScanned(queue.ready.level(entry), entry.sequence);
+            consumer.cursor().markScanned(queue.ready().level(entry), entry.sequence());
         }
         return entry;
     }
 
     boolean isExpired(QueueEntry entry) {
-        return entry.waited && entry.expiresAtMillis <= queue.clock().millis();
+        return entry.waited() && entry.steadyExpiryMillis() <= queue.clock().millis();
     }
 
     private void requestCredit() {
-        if (!queue.consumers.hasSharedCredit()) {
+        if (!queue.consumers().hasSharedCredit()) {
             return;
         }
-        QueueConsumer active = queue.consumers.active();
+        QueueConsumer active = queue.consumers().active();
         if (active != null) {
             requestCredit(active);
             return;
         }
         // A grant from this loop changes the list.
-        for (QueueConsumer consumer : queue.consumers.awake().toArray(QueueConsumer[]::new)) {
+        for (QueueConsumer consumer : queue.consumers().awake().toArray(QueueConsumer[]::new)) {
             requestCredit(consumer);
         }
     }
@@ -270,9 +274,9 @@ public final class Dispatcher {
         if (isThrottled(consumer)) {
             return;
         }
-        boolean scans = consumer.filters() || queue.groups.anyReady();
-        boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
-        if (scans ? consumer.mayMatch : headAvailable) {
+        boolean scans = consumer.filters() || queue.groups().anyReady();
+        boolean headAvailable = queue.ready().first() != null || pager.readsHeadOnDemand();
+        if (scans ? consumer.mayMatch() : headAvailable) {
             consumer.requestCredit(queue.loop());
         }
     }
@@ -284,7 +288,7 @@ public final class Dispatcher {
     }
 
     private boolean hasDemand() {
-        return queue.consumers.hasUnfiltered() || needsHead();
+        return queue.consumers().hasUnfiltered() || needsHead();
     }
 
     /** Returns whether a get needs the first message. */
@@ -293,7 +297,7 @@ public final class Dispatcher {
     }
 
     private void take(QueueEntry entry, QueueConsumer consumer) {
-        queue.pending.remove(entry);
+        queue.pending().remove(entry);
         assign(entry, consumer);
     }
 
@@ -306,21 +310,21 @@ public final class Dispatcher {
             throttle.onDelivered(consumer);
         }
         consumer.onDelivered(entry.windowBytes());
-        consumerMemory.onDelivered(consumer, entry.message);
-        queue.consumers.onDelivered(consumer, queue.groups.anyReady());
-        queue.groups.onDelivered(entry, consumer);
-        queue.search.onDelivered(entry, consumer.filters());
+        consumerMemory.onDelivered(consumer, entry.queuedMessage());
+        queue.consumers().onDelivered(consumer, queue.groups().anyReady());
+        queue.groups().onDelivered(entry, consumer);
+        queue.search().onDelivered(entry, consumer.filters());
         if (consumer.isPresettled()) {
-            queue.dequeue.remove(entry, RemovalReason.AUTO_ACKNOWLEDGED, false, null);
+            queue.dequeue().remove(entry, RemovalReason.AUTO_ACKNOWLEDGED, false, null);
             consumerMemory.updateInFlight(consumer);
         } else {
             awaitAck(entry, consumer);
         }
-        queue.expiryIndex.onRemoved(entry);
+        queue.expiryIndex().onRemoved(entry);
         queue.onDispatched(entry);
-        queue.rates.countOut();
+        queue.rates().countOut();
         queue.counters().add(Counter.DELIVERED, 1);
-        if (entry.redelivered) {
+        if (entry.redelivered()) {
             queue.counters().add(Counter.REDELIVERED, 1);
         }
     }
@@ -329,41 +333,40 @@ public final class Dispatcher {
     public void handOver(QueueEntry entry, QueueConsumer taker) {
         entry.assignTo(taker);
         taker.onDelivered(entry.windowBytes());
-        queue.unacked.add(entry);
+        queue.unacked().add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
-        queue.expiryIndex.onRemoved(entry);
+        queue.expiryIndex().onRemoved(entry);
         entry.deliver(queue.loop());
     }
 
     private void awaitAck(QueueEntry entry, QueueConsumer consumer) {
-        entry.slot = consumer.writtenBytes() + consumer.unwrittenBytes();
-        queue.unacked.add(entry);
+        entry.setSlot(consumer.writtenBytes() + consumer.unwrittenBytes());
+        queue.unacked().add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
-        if (entry.isJournaled() && queue.journaled.onDelivered(entry)) {
-            queue.journal.recordDelivered();
+        if (entry.isJournaled() && queue.journaled().onDelivered(entry)) {
+            queue.journal().recordDelivered();
         }
     }
 
     /** Delivers a new message to a filtering consumer that has scanned all earlier ones, avoiding a page-out. */
     public boolean tryDispatchDirectly(
             Message message, int level, long position, int share, long expiresAt, boolean waited) {
-        if (!queue.consumers.hasFiltering() || queue.groups.anyReady() && queue.consumers.hasUnfiltered()
+        if (!queue.consumers().hasFiltering() || queue.groups().anyReady() && queue.consumers().hasUnfiltered()
                 || waited && expiresAt <= queue.clock().millis()
                 || queue.options().lastValueKey() != null || (throttle != null && throttle.isPaused())
-                || dispatching || queue.dequeue.isDeadLetterBacklogFull()
-                || queue.ready.resident() == 0 && !queue.ready.hasPaged(level)) {
+                || dispatching || queue.dequeue().isDeadLetterBacklogFull()
+                || queue.ready().resident() == 0 && !queue.ready().hasPaged(level)) {
             return false;
         }
-        QueueEntry entry = new QueueEntry(queue, message, queue.ready.nextSequence(level), expiresAt);
-        entry.waited = waited;
+        QueueEntry entry = new QueueEntry(queue, message, queue.ready().nextSequence(level), expiresAt);
+        entry.setWaited(waited);
         dispatching = true;
-        QueueConsumer receiver = scanner.findReceiver(entry, level, queue.consumers);
+        QueueConsumer receiver = scanner.findReceiver(entry, level, queue.consumers());
         dispatching = false;
         if (receiver != null) {
-            queue.consumers.onAppended(queue, message, level, queue.ready.takeSequence(level));
-            entry.position = position;
-            entry.share = share;
-            queue.memory.retain(message);
+            queue.consumers().onAppended(queue, message, level, queue.ready().takeSequence(level));
+            entry.setRecord(position, share);
+            queue.memory().retain(message);
             assign(entry, receiver);
             entry.deliver(queue.loop());
         }
@@ -404,14 +407,14 @@ public final class Dispatcher {
     }
 
     boolean canTake(QueueConsumer consumer) {
-        return (gets.isNext(consumer) || consumer.canTake() && queue.consumers.isEligible(consumer))
+        return (gets.isNext(consumer) || consumer.canTake() && queue.consumers().isEligible(consumer))
                 && !suspended && !isThrottled(consumer)
-                && !queue.dequeue.isDeadLetterBacklogFull();
+                && !queue.dequeue().isDeadLetterBacklogFull();
     }
 
     void offer(QueueConsumer consumer) {
         if (!consumer.hasEnded()) {
-            queue.consumers.offer(consumer);
+            queue.consumers().offer(consumer);
         }
     }
 
@@ -434,12 +437,12 @@ public final class Dispatcher {
     /** Delivers an entry that was extracted from the paged index. */
     public void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
         if (isEarly(entry)) {
-            queue.pending.onRemoved(entry);
+            queue.pending().onRemoved(entry);
             queue.reschedule(entry);
         } else if (gets.isNext(consumer)) {
             gets.completePaged(entry);
         } else {
-            queue.pending.onRemoved(entry);
+            queue.pending().onRemoved(entry);
             assign(entry, consumer);
             entry.deliver(queue.loop());
         }
@@ -451,11 +454,11 @@ public final class Dispatcher {
         copy.assignTo(consumer);
         queue.observers().onCopyDelivered(copy);
         consumer.onDelivered(copy.windowBytes());
-        consumerMemory.onDelivered(consumer, copy.message);
+        consumerMemory.onDelivered(consumer, copy.queuedMessage());
         consumerMemory.updateInFlight(consumer);
         queue.counters().add(Counter.DELIVERED, 1);
-        if (consumer.copies != null && consumer.copies.add(copy)) {
-            queue.memory.adjust(UnsettledCopies.COPY_BYTES);
+        if (consumer.copies() != null && consumer.copies().add(copy)) {
+            queue.memory().adjust(UnsettledCopies.COPY_BYTES);
         }
         copy.deliver(queue.loop());
     }
@@ -471,10 +474,10 @@ public final class Dispatcher {
             throttle.onDelivered(consumer);
         }
         consumer.onDelivered(entry.windowBytes());
-        consumerMemory.onDelivered(consumer, entry.message);
+        consumerMemory.onDelivered(consumer, entry.queuedMessage());
         consumerMemory.updateInFlight(consumer);
         queue.onDispatched(entry);
-        queue.rates.countOut();
+        queue.rates().countOut();
         queue.counters().add(Counter.DELIVERED, 1);
         entry.deliver(queue.loop());
     }
@@ -485,9 +488,9 @@ public final class Dispatcher {
         consumer.onSettled(entry.windowBytes());
         onSettled(entry);
         if (outcome == Outcome.RELEASED && !consumer.hasEnded()) {
-            consumer.cursor().onRequeued(0, entry.sequence);
+            consumer.cursor().onRequeued(0, entry.sequence());
         } else if (outcome == Outcome.ACCEPTED) {
-            queue.rates.countAcknowledged();
+            queue.rates().countAcknowledged();
         }
         if (completion != null) {
             completion.succeed(queue.loop());
@@ -503,9 +506,9 @@ public final class Dispatcher {
     /** Applies the outcome of one of a consumer's {@link UnsettledCopies}. */
     public void settleCopy(QueueEntry copy, Outcome outcome, @Nullable Completion completion) {
         QueueConsumer consumer = copy.assignedConsumer();
-        queue.memory.adjust(-UnsettledCopies.COPY_BYTES);
-        if (requireNonNull(consumer.copies).settle(copy, outcome)) {
-            consumer.cursor().onRequeued(queue.ready.level(copy), copy.sequence);
+        queue.memory().adjust(-UnsettledCopies.COPY_BYTES);
+        if (requireNonNull(consumer.copies()).settle(copy, outcome)) {
+            consumer.cursor().onRequeued(queue.ready().level(copy), copy.sequence());
             reoffer(consumer);
         }
         consumer.releaseIfUnused(queue.loop());
@@ -517,7 +520,7 @@ public final class Dispatcher {
     /** Dispatches to a consumer that may have gained capacity. */
     public void reoffer(QueueConsumer consumer) {
         if (!consumer.hasEnded() && !queue.isRemoved()) {
-            queue.consumers.offer(consumer);
+            queue.consumers().offer(consumer);
             dispatch();
         }
     }
@@ -538,7 +541,7 @@ public final class Dispatcher {
     private void returnRetainedCredit() {
         if (creditRetained && !pager.isLoading()) {
             creditRetained = false;
-            returnUnusedCredit(List.copyOf(queue.consumers.all()));
+            returnUnusedCredit(List.copyOf(queue.consumers().all()));
         }
     }
 
@@ -561,7 +564,7 @@ public final class Dispatcher {
     }
 
     void onSettled(QueueEntry entry) {
-        consumerMemory.onSettled(entry.assignedConsumer(), entry.message);
+        consumerMemory.onSettled(entry.assignedConsumer(), entry.queuedMessage());
     }
 
     /** See {@link ConsumerMemoryTracker#failStalledConsumers}. */
@@ -594,8 +597,8 @@ public final class Dispatcher {
 
     public void drain(QueueConsumer consumer, Runnable callback) {
         drains.add(
-                consumer, pager.loaded() + queue.ready.size() - queue.ready.resident(),
-                queue.ready.nextSequences(), callback);
+                consumer, pager.loaded() + queue.ready().size() - queue.ready().resident(),
+                queue.ready().nextSequences(), callback);
         reoffer(consumer);
         drains.check();
     }
@@ -610,11 +613,11 @@ public final class Dispatcher {
         if (queue.isRemoved()) {
             return true;
         }
-        if (dispatching || suspended || consumer.awaitsTransfer && consumer.hasDemand()) {
+        if (dispatching || suspended || consumer.awaitsTransfer() && consumer.hasDemand()) {
             return false; // checked again when dispatch ends
         }
-        if (queue.ready.size() == 0 || !consumer.hasDemand() || !queue.consumers.isEligible(consumer)
-                || queue.dequeue.isDeadLetterBacklogFull()) {
+        if (queue.ready().size() == 0 || !consumer.hasDemand() || !queue.consumers().isEligible(consumer)
+                || queue.dequeue().isDeadLetterBacklogFull()) {
             return true;
         }
         if (streamScanner != null) {
@@ -622,7 +625,7 @@ public final class Dispatcher {
         }
         // With an open window it has already received every resident match.
         if (consumer.isScanPending() && consumer.isWindowOpen()) {
-            return !consumer.cursor().yielded && !pager.mayScan() || consumer.cursor().hasReached(ends);
+            return !consumer.cursor().yielded() && !pager.mayScan() || consumer.cursor().hasReached(ends);
         }
         return consumer.isWindowOpen()
                 && (!pager.isLoading() || pager.loaded() >= pageInTarget);

@@ -40,7 +40,7 @@ final class PendingGets {
     }
 
     boolean isScanning() {
-        return !gets.isEmpty() && gets.peek().receiver.scans;
+        return !gets.isEmpty() && gets.peek().receiver.scans();
     }
 
     boolean isNext(QueueConsumer consumer) {
@@ -49,7 +49,7 @@ final class PendingGets {
 
     /** Completes the next get with an entry that its scan extracted from the paged index. */
     void completePaged(QueueEntry entry) {
-        complete(entry, queue.pending::onRemoved);
+        complete(entry, queue.pending()::onRemoved);
         queue.loop().execute(this::serve); // the scanner is still offering its batch
     }
 
@@ -57,30 +57,30 @@ final class PendingGets {
     void serve() {
         while (!gets.isEmpty()) {
             boolean removed = queue.isRemoved();
-            if (!removed && (dispatcher.isSuspended() || queue.dequeue.isDeadLetterBacklogFull())) {
+            if (!removed && (dispatcher.isSuspended() || queue.dequeue().isDeadLetterBacklogFull())) {
                 return; // resumed when the dead-letter backlog shrinks
             }
             QueueConsumer receiver = gets.peek().receiver;
             QueueEntry entry = null;
-            if (!removed && queue.ready.size() > 0) {
+            if (!removed && queue.ready().size() > 0) {
                 if (receiver.isScanPending() || dispatcher.isThrottled(receiver)) {
                     return;
                 }
-                entry = receiver.scans ? dispatcher.nextFor(receiver) : dispatcher.nextUnexpired();
+                entry = receiver.scans() ? dispatcher.nextFor(receiver) : dispatcher.nextUnexpired();
             }
             if (!isNext(receiver)) {
                 continue; // expiry re-entered this method
             }
-            if (entry != null && !receiver.scans && !receiver.canReceive(entry)) {
-                receiver.scans = true;
+            if (entry != null && !receiver.scans() && !receiver.canReceive(entry)) {
+                receiver.setScans(true);
             } else if (entry != null) {
-                complete(entry, queue.pending::remove);
-            } else if (removed || queue.ready.size() == 0 || receiver.scans && !receiver.isScanPending()) {
-                if (receiver.awaitsTransfer && !removed) {
+                complete(entry, queue.pending()::remove);
+            } else if (removed || queue.ready().size() == 0 || receiver.scans() && !receiver.isScanPending()) {
+                if (receiver.awaitsTransfer() && !removed) {
                     return;
                 }
                 gets.poll().ifEmpty.run();
-            } else if (receiver.scans) {
+            } else if (receiver.scans()) {
                 dispatcher.dispatch(); // starts the scan's read
                 return;
             } else {
@@ -92,10 +92,10 @@ final class PendingGets {
 
     private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
         QueueConsumer receiver = gets.poll().receiver;
-        OutputHold hold = queue.memory.holdOutput(null, entry.message, !receiver.isPresettled());
+        OutputHold hold = queue.memory().holdOutput(null, entry.queuedMessage(), !receiver.isPresettled());
         removeFromReady.accept(entry);
         dispatcher.assign(entry, receiver);
-        entry.remaining = queue.ready.size();
+        entry.setRemaining(queue.ready().size());
         entry.deliver(queue.loop());
         if (hold != OutputHold.NONE) {
             // By then the protocol has its own hold.

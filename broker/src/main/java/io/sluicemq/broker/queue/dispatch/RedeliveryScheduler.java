@@ -35,7 +35,7 @@ public final class RedeliveryScheduler {
         @Override
         public int compareTo(DelayedEntry other) {
             int order = Long.signum(dueNanos - other.dueNanos);
-            return order != 0 ? order : Long.compare(entry.sequence, other.entry.sequence);
+            return order != 0 ? order : Long.compare(entry.sequence(), other.entry.sequence());
         }
     }
 
@@ -71,31 +71,32 @@ public final class RedeliveryScheduler {
     void add(QueueEntry entry) {
         if (allowance == null) {
             allowance =
-                    queue.services.newAllowance(queue.holder, () -> queue.loop().execute(queue::onRedeliveriesChanged));
+                    queue.services().newAllowance(queue.holder(),
+                            () -> queue.loop().execute(queue::onRedeliveriesChanged));
         }
         if (heap == null) {
             heap = new PriorityQueue<>();
         }
         entry.markDelayed();
-        queue.unacked.add(entry);
-        queue.groups.onDelayed(entry);
-        allowance.add(UnackedAllowance.entryBytes(entry.message));
-        sizeBytes += entry.message.sizeBytes();
+        queue.unacked().add(entry);
+        queue.groups().onDelayed(entry);
+        allowance.add(UnackedAllowance.entryBytes(entry.queuedMessage()));
+        sizeBytes += entry.queuedMessage().sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         insert(entry, queue.loop().nanoTime());
         if (heap.peek().entry == entry) {
             restartTimer();
         }
-        queue.memory.adjust(ENTRY_BYTES);
+        queue.memory().adjust(ENTRY_BYTES);
     }
 
     private void insert(QueueEntry entry, long failedAtNanos) {
         long now = queue.loop().nanoTime();
-        long delayMillis = queue.options().redelivery().delayMillis(entry.deliveryCount);
+        long delayMillis = queue.options().redelivery().delayMillis(entry.deliveryCount());
         long waitNanos = TimeUnit.MILLISECONDS.toNanos(delayMillis) - (now - failedAtNanos);
-        if (entry.expiresAtMillis != QueueEntry.NEVER) {
+        if (entry.steadyExpiryMillis() != QueueEntry.NEVER) {
             // The extra millisecond covers rounding, so that the message has expired when it is requeued.
-            long ttlMillis = Math.max(0, entry.expiresAtMillis - queue.clock().millis()) + 1;
+            long ttlMillis = Math.max(0, entry.steadyExpiryMillis() - queue.clock().millis()) + 1;
             waitNanos = Math.min(waitNanos, TimeUnit.MILLISECONDS.toNanos(ttlMillis));
         }
         requireNonNull(heap).add(new DelayedEntry(entry, failedAtNanos, now + waitNanos));
@@ -159,12 +160,12 @@ public final class RedeliveryScheduler {
             heap = null;
         }
         String group = entry.group();
-        queue.unacked.remove(entry);
-        requireNonNull(allowance).remove(UnackedAllowance.entryBytes(entry.message));
-        sizeBytes -= entry.message.sizeBytes();
+        queue.unacked().remove(entry);
+        requireNonNull(allowance).remove(UnackedAllowance.entryBytes(entry.queuedMessage()));
+        sizeBytes -= entry.queuedMessage().sizeBytes();
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
         requeue.accept(entry);
-        queue.groups.onDelayEnded(group);
-        queue.memory.adjust(-ENTRY_BYTES);
+        queue.groups().onDelayEnded(group);
+        queue.memory().adjust(-ENTRY_BYTES);
     }
 }

@@ -56,36 +56,36 @@ final class SelectorScanner {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
-        this.ready = queue.ready;
+        this.ready = queue.ready();
         this.accepts = this::examine;
     }
 
     private boolean examine(QueueConsumer consumer, QueueEntry entry) {
-        queue.search.onExamined(consumer.searchKeys, entry.message, ready.level(entry), entry.sequence);
-        return queue.groups.accepts(consumer, entry);
+        queue.search().onExamined(consumer.searchKeys(), entry.queuedMessage(), ready.level(entry), entry.sequence());
+        return queue.groups().accepts(consumer, entry);
     }
 
     /** Moves the consumer's cursor past the messages that the search index excludes. */
     private void skipToCandidate(QueueConsumer consumer, int level) {
-        if (!consumer.searchKeys.isEmpty()) {
+        if (!consumer.searchKeys().isEmpty()) {
             ConsumerCursor cursor = consumer.cursor();
-            cursor.advanceTo(level, queue.search.nextCandidate(consumer.searchKeys, level, cursor.position(level)));
+            cursor.advanceTo(level, queue.search().nextCandidate(consumer.searchKeys(), level, cursor.position(level)));
         }
     }
 
     /** Pays for evaluating the message, or returns true and continues the consumer's scan on its next turn. */
     private boolean mustYield(QueueConsumer consumer, QueueEntry entry) {
-        long cost = queue.groups.cost(consumer, entry);
+        long cost = queue.groups().cost(consumer, entry);
         if (cost < MIN_COUNTED_COST) {
             return false;
         }
         ConsumerCursor cursor = consumer.cursor();
-        boolean paid = cost <= cursor.prepaidCost || queue.services.matching().tryCharge(cost);
-        cursor.prepaidCost = 0;
+        boolean paid = cost <= cursor.prepaidCost() || queue.services().matching().tryCharge(cost);
+        cursor.setPrepaidCost(0);
         if (!paid) {
-            cursor.yielded = true;
-            queue.services.matching().defer(cost, () -> {
-                cursor.prepaidCost = cost;
+            cursor.setYielded(true);
+            queue.services().matching().defer(cost, () -> {
+                cursor.setPrepaidCost(cost);
                 resume(List.of(consumer));
             });
         }
@@ -97,7 +97,7 @@ final class SelectorScanner {
     QueueEntry next(QueueConsumer consumer) {
         ConsumerCursor cursor = consumer.cursor();
         stopWaiting(consumer);
-        for (int level = ready.highest(); level >= 0 && !cursor.yielded; level--) {
+        for (int level = ready.highest(); level >= 0 && !cursor.yielded(); level--) {
             QueueEntry entry = nextRequeued(consumer, cursor, level);
             if (entry != null || consumer.isScanPending()) {
                 return entry;
@@ -105,7 +105,7 @@ final class SelectorScanner {
             ResidentMessageList residents = ready.residents(level);
             while (residents != null) {
                 skipToCandidate(consumer, level);
-                int max = consumer.searchKeys.isEmpty() ? scanBudget : Math.min(scanBudget, SEARCH_STEP);
+                int max = consumer.searchKeys().isEmpty() ? scanBudget : Math.min(scanBudget, SEARCH_STEP);
                 entry = residents.firstFor(consumer, accepts, cursor.position(level), max, mustYield);
                 scanBudget -= residents.scanned();
                 if (entry != null) {
@@ -114,7 +114,7 @@ final class SelectorScanner {
                     break;
                 }
                 cursor.advanceTo(level, residents.stoppedAt());
-                if (scanBudget == 0 || cursor.yielded) {
+                if (scanBudget == 0 || cursor.yielded()) {
                     yieldScan(consumer);
                     return null;
                 }
@@ -136,8 +136,8 @@ final class SelectorScanner {
     }
 
     private void yieldScan(QueueConsumer consumer) {
-        if (!consumer.cursor().yielded) {
-            consumer.cursor().yielded = true;
+        if (!consumer.cursor().yielded()) {
+            consumer.cursor().setYielded(true);
             yielded.add(consumer);
             if (yielded.size() == 1) {
                 queue.loop().execute(this::resume);
@@ -154,7 +154,7 @@ final class SelectorScanner {
 
     private void resume(List<QueueConsumer> all) {
         for (QueueConsumer consumer : all) {
-            consumer.cursor().yielded = false;
+            consumer.cursor().setYielded(false);
             dispatcher.offer(consumer);
         }
         dispatcher.onScanCompleted();
@@ -189,7 +189,7 @@ final class SelectorScanner {
 
     private void awaitRead(QueueConsumer consumer, int level) {
         if (consumer.filters() || !pager.readsAhead()) {
-            consumer.cursor().readLevel = level;
+            consumer.cursor().setReadLevel(level);
             waiting.add(consumer);
         } else {
             awaitsPageIn = true;
@@ -205,7 +205,7 @@ final class SelectorScanner {
 
     private void stopWaiting(QueueConsumer consumer) {
         if (consumer.cursor().awaitsRead()) {
-            consumer.cursor().readLevel = -1;
+            consumer.cursor().setReadLevel(-1);
             waiting.remove(consumer);
         }
     }
@@ -217,7 +217,7 @@ final class SelectorScanner {
 
     /** Truncates the current batch so that it does not overtake the requeued message. */
     void onRequeued(int level, long sequence) {
-        if (batch != null && batch.level == level) {
+        if (batch != null && batch.level() == level) {
             batch.end = Math.min(batch.end, sequence);
         }
     }
@@ -225,7 +225,7 @@ final class SelectorScanner {
     void onPurged() {
         batch = null;
         for (QueueConsumer consumer : waiting) {
-            consumer.cursor().readLevel = -1;
+            consumer.cursor().setReadLevel(-1);
         }
         waiting.clear();
     }
@@ -237,17 +237,17 @@ final class SelectorScanner {
         consumers.wakeFor(entry);
         QueueConsumer[] candidates = consumers.roundRobin();
         for (QueueConsumer consumer : candidates) {
-            if (!isCaughtUp(consumer, level, entry.sequence) || isOutranked(consumer, receiver)) {
+            if (!isCaughtUp(consumer, level, entry.sequence()) || isOutranked(consumer, receiver)) {
                 continue;
             }
             if (mustYield(consumer, entry)) {
                 return null; // the consumers read the message later
             }
-            if (!queue.groups.accepts(consumer, entry)) {
-                consumer.cursor().markScanned(level, entry.sequence);
+            if (!queue.groups().accepts(consumer, entry)) {
+                consumer.cursor().markScanned(level, entry.sequence());
             } else if (dispatcher.canTake(consumer)) {
                 if (consumer.browses()) {
-                    consumer.cursor().markScanned(level, entry.sequence);
+                    consumer.cursor().markScanned(level, entry.sequence());
                     dispatcher.deliverCopy(entry, consumer);
                 } else {
                     receiver = consumer;
@@ -256,8 +256,8 @@ final class SelectorScanner {
         }
         for (int i = 0; receiver != null && i < candidates.length; i++) {
             QueueConsumer consumer = candidates[i];
-            if (!consumer.browses() && isCaughtUp(consumer, level, entry.sequence)) {
-                consumer.cursor().markScanned(level, entry.sequence);
+            if (!consumer.browses() && isCaughtUp(consumer, level, entry.sequence())) {
+                consumer.cursor().markScanned(level, entry.sequence());
             }
         }
         return receiver;
@@ -284,9 +284,9 @@ final class SelectorScanner {
         for (int i = waiting.size() - 1; i >= 0; i--) {
             QueueConsumer consumer = waiting.get(i);
             if (!dispatcher.canTake(consumer)) {
-                consumer.cursor().readLevel = -1;
+                consumer.cursor().setReadLevel(-1);
                 waiting.remove(i);
-            } else if (first == null || consumer.cursor().lastRead < first.cursor().lastRead) {
+            } else if (first == null || consumer.cursor().lastRead() < first.cursor().lastRead()) {
                 first = consumer;
             }
         }
@@ -294,16 +294,16 @@ final class SelectorScanner {
             return false;
         }
         ConsumerCursor cursor = first.cursor();
-        int level = cursor.readLevel;
+        int level = cursor.readLevel();
         long from = cursor.next(level);
-        int max = from < cursor.position(level) ? 1 : cursor.batch;
+        int max = from < cursor.position(level) ? 1 : cursor.batch();
         ScanBatch next = new ScanBatch(first, level, from, max);
         if (next.isEmpty()) {
             stopWaiting(first);
             dispatcher.offer(first);
             return true;
         }
-        cursor.lastRead = ++reads;
+        cursor.setLastRead(++reads);
         batch = next;
         next.start();
         return false;
@@ -335,12 +335,12 @@ final class SelectorScanner {
             rescanResident();
             dispatcher.whileDispatching(this::offer);
             batch = null;
-            if (failure != null && messages.size() == offeredFromJournal() && failedRecordHasNotMoved()) {
-                pager.onReadFailed(level, sequences[offered], failure);
+            if (failure != null && messages().size() == offeredFromJournal() && failedRecordHasNotMoved()) {
+                pager.onReadFailed(level(), sequences()[offered], failure);
             }
             ConsumerCursor cursor = reader.cursor();
-            cursor.batch = Math.clamp(Math.min(2L * offered, (long) ConsumerCursor.MIN_BATCH * examined),
-                    ConsumerCursor.MIN_BATCH, MAX_BATCH);
+            cursor.setBatch(Math.clamp(Math.min(2L * offered, (long) ConsumerCursor.MIN_BATCH * examined),
+                    ConsumerCursor.MIN_BATCH, MAX_BATCH));
             List<QueueConsumer> all = List.copyOf(waiting);
             for (QueueConsumer consumer : all) {
                 stopWaiting(consumer);
@@ -359,8 +359,8 @@ final class SelectorScanner {
         private void rescanResident() {
             for (QueueConsumer consumer : List.copyOf(waiting)) {
                 ConsumerCursor cursor = consumer.cursor();
-                if (cursor.readLevel == level
-                        && (!ready.hasPaged(level) || cursor.next(level) < ready.paged(level).firstSequence())) {
+                if (cursor.readLevel() == level()
+                        && (!ready.hasPaged(level()) || cursor.next(level()) < ready.paged(level()).firstSequence())) {
                     stopWaiting(consumer);
                     dispatcher.offer(consumer);
                 }
@@ -372,19 +372,19 @@ final class SelectorScanner {
         private void offer() {
             int next = 0;
             boolean proceed = true;
-            for (int i = 0; i < count && proceed && sequences[i] <= end; i++) {
-                boolean wasRead = locations[i] != PagedIndex.IN_MEMORY;
-                if (wasRead && next == messages.size()) {
+            for (int i = 0; i < count() && proceed && sequences()[i] <= end; i++) {
+                boolean wasRead = locations()[i] != PagedIndex.IN_MEMORY;
+                if (wasRead && next == messages().size()) {
                     break;
                 }
-                Message read = wasRead ? messages.get(next++) : null;
-                if (ready.isPaged(level, sequences[i])) {
-                    PagedIndex index = ready.paged(level);
-                    Message message = index.message(sequences[i]) instanceof Message pinned ? pinned : read;
+                Message read = wasRead ? messages().get(next++) : null;
+                if (ready.isPaged(level(), sequences()[i])) {
+                    PagedIndex index = ready.paged(level());
+                    Message message = index.message(sequences()[i]) instanceof Message pinned ? pinned : read;
                     if (message == null) {
                         break; // a pinned message was paged out during the read
                     }
-                    proceed = offer(index, sequences[i], message, read);
+                    proceed = offer(index, sequences()[i], message, read);
                 }
                 offered = proceed ? i + 1 : i;
             }
@@ -393,7 +393,7 @@ final class SelectorScanner {
         /** Offers one message; returns whether any consumer can proceed to the next. */
         private boolean offer(PagedIndex index, long sequence, Message message, @Nullable Message read) {
             long location = index.location(sequence);
-            long key = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : location;
+            long key = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level(), sequence) : location;
             QueueEntry probe = pager.mapper().probe(message, sequence, key, index.expiresAt(sequence));
             boolean expired = dispatcher.isExpired(probe);
             boolean proceed = false;
@@ -411,13 +411,13 @@ final class SelectorScanner {
                     continue;
                 }
                 if (expired || !accepts.test(consumer, probe)) {
-                    consumer.cursor().markScanned(level, sequence);
-                    skipToCandidate(consumer, level);
+                    consumer.cursor().markScanned(level(), sequence);
+                    skipToCandidate(consumer, level());
                     proceed = true;
                 } else if (dispatcher.canTake(consumer)) {
                     proceed = true;
                     if (consumer.browses()) {
-                        consumer.cursor().markScanned(level, sequence);
+                        consumer.cursor().markScanned(level(), sequence);
                         dispatcher.deliverCopy(probe, consumer);
                     } else {
                         receiver = consumer;
@@ -425,46 +425,46 @@ final class SelectorScanner {
                 }
             }
             if (receiver != null) {
-                receiver.cursor().markScanned(level, sequence);
-                skipToCandidate(receiver, level);
+                receiver.cursor().markScanned(level(), sequence);
+                skipToCandidate(receiver, level());
                 // Round-robin among the waiting consumers.
                 waiting.remove(receiver);
                 waiting.add(receiver);
-                dispatcher.deliverPaged(pager.extract(level, sequence, read), receiver);
+                dispatcher.deliverPaged(pager.extract(level(), sequence, read), receiver);
             }
             return proceed;
         }
 
         /** Whether the index has moved the consumer to a later message of this batch. */
         private boolean hasSkippedAhead(QueueConsumer consumer, long sequence) {
-            long next = consumer.cursor().next(level);
-            return !consumer.searchKeys.isEmpty() && next > sequence && next <= sequences[count - 1];
+            long next = consumer.cursor().next(level());
+            return !consumer.searchKeys().isEmpty() && next > sequence && next <= sequences()[count() - 1];
         }
 
         private boolean isAt(QueueConsumer consumer, long sequence) {
             ConsumerCursor cursor = consumer.cursor();
-            long next = cursor.next(level);
-            if (cursor.readLevel != level) {
+            long next = cursor.next(level());
+            if (cursor.readLevel() != level()) {
                 return false;
             }
-            if (next >= sequence || next < cursor.position(level)) {
+            if (next >= sequence || next < cursor.position(level())) {
                 return next == sequence;
             }
             // The batch may have continued for others after a match that this consumer had no capacity for.
-            return next >= from && ready.paged(level).firstFrom(next) == sequence;
+            return next >= from && ready.paged(level()).firstFrom(next) == sequence;
         }
 
         private int offeredFromJournal() {
             int read = 0;
             for (int i = 0; i < offered; i++) {
-                read += locations[i] == PagedIndex.IN_MEMORY ? 0 : 1;
+                read += locations()[i] == PagedIndex.IN_MEMORY ? 0 : 1;
             }
             return read;
         }
 
         private boolean failedRecordHasNotMoved() {
-            return offered < count
-                    && ready.isPagedAt(level, sequences[offered], positions[messages.size()]);
+            return offered < count()
+                    && ready.isPagedAt(level(), sequences()[offered], positions()[messages().size()]);
         }
     }
 }

@@ -59,14 +59,14 @@ final class StreamScanner {
 
     /** Sets the cursor of a new consumer. */
     void add(QueueConsumer consumer) {
-        long offset = switch (requireNonNull(consumer.stream).start()) {
+        long offset = switch (requireNonNull(consumer.stream()).start()) {
             case StreamSubscription.Start.AtOffset start -> start.offset();
             case StreamSubscription.Start.AtNext _ -> stream.nextOffset();
             case StreamSubscription.Start.AtLast _ -> stream.nextOffset() - 1;
             case StreamSubscription.Start.AtTime start when stream.endsBefore(start.epochMillis()) ->
                 stream.nextOffset();
             case StreamSubscription.Start.AtTime start -> {
-                consumer.cursor().seekMillis = start.epochMillis();
+                consumer.cursor().setSeekMillis(start.epochMillis());
                 yield 0;
             }
         };
@@ -82,16 +82,16 @@ final class StreamScanner {
     void request(QueueConsumer consumer) {
         ConsumerCursor cursor = consumer.cursor();
         if (cursor.next(0) >= stream.readableEnd()) {
-            consumer.mayMatch = false;
-        } else if (!cursor.yielded) {
-            cursor.readLevel = 0;
+            consumer.setMayMatch(false);
+        } else if (!cursor.yielded()) {
+            cursor.setReadLevel(0);
             waiting.add(consumer);
             scheduleRead();
         }
     }
 
     private void stopWaiting(QueueConsumer consumer) {
-        consumer.cursor().readLevel = -1;
+        consumer.cursor().setReadLevel(-1);
         waiting.remove(consumer);
     }
 
@@ -108,7 +108,7 @@ final class StreamScanner {
             QueueConsumer first = waiting.getFirst();
             if (pager.mayScan() && dispatcher.canTake(first)) {
                 ConsumerCursor cursor = first.cursor();
-                stream.read(cursor.next(0), cursor.seekMillis, batchSize(first),
+                stream.read(cursor.next(0), cursor.seekMillis(), batchSize(first),
                         batchBytes(first),
                         batch -> onRead(first, batch));
                 return;
@@ -120,17 +120,18 @@ final class StreamScanner {
     }
 
     private long batchBytes(QueueConsumer consumer) {
-        long window = queue.memory.isTight() ? QueueConsumer.LOW_MEMORY_WINDOW_BYTES : consumer.windowLimitBytes();
+        long window = queue.memory().isTight() ? QueueConsumer.LOW_MEMORY_WINDOW_BYTES : consumer.windowLimitBytes();
         return Math.min(pager.scanBytes(), window - consumer.unwrittenBytes());
     }
 
     private static int batchSize(QueueConsumer consumer) {
-        return Math.clamp(Math.max(consumer.freeCredit(Message.OVERHEAD_BYTES), consumer.cursor().batch), 1, MAX_BATCH);
+        return Math.clamp(Math.max(consumer.freeCredit(Message.OVERHEAD_BYTES), consumer.cursor().batch()), 1,
+                MAX_BATCH);
     }
 
     private void onRead(QueueConsumer first, StreamBatch batch) {
-        if (first.cursor().seekMillis != StreamMessages.ANY_TIME && batch.located()) {
-            first.cursor().seekMillis = StreamMessages.ANY_TIME;
+        if (first.cursor().seekMillis() != StreamMessages.ANY_TIME && batch.located()) {
+            first.cursor().setSeekMillis(StreamMessages.ANY_TIME);
             first.cursor().advanceTo(0, batch.start());
         }
         List<QueueConsumer> served = new ArrayList<>();
@@ -153,7 +154,8 @@ final class StreamScanner {
 
     private static boolean isInRange(QueueConsumer consumer, StreamBatch batch) {
         long next = consumer.cursor().next(0);
-        return consumer.cursor().seekMillis == StreamMessages.ANY_TIME && next >= batch.start() && next < batch.next();
+        return consumer.cursor().seekMillis() == StreamMessages.ANY_TIME && next >= batch.start()
+                && next < batch.next();
     }
 
     private void resume(List<QueueConsumer> consumers) {
@@ -184,7 +186,7 @@ final class StreamScanner {
             cursor.skipTo(0, batch.next());
         }
         // The credit tells how many messages are needed only if the filters exclude none.
-        cursor.batch = consumer.delivered() - deliveredBefore < examined ? 2 * examined : 1;
+        cursor.setBatch(consumer.delivered() - deliveredBefore < examined ? 2 * examined : 1);
         return examined;
     }
 
@@ -206,14 +208,14 @@ final class StreamScanner {
     /** Pays for evaluating the consumer's filters, or returns true and continues on its next turn. */
     private boolean mustYield(QueueConsumer consumer, long cost) {
         ConsumerCursor cursor = consumer.cursor();
-        boolean paid = cost < SelectorScanner.MIN_COUNTED_COST || cost <= cursor.prepaidCost
-                || queue.services.matching().tryCharge(cost);
-        cursor.prepaidCost = 0;
+        boolean paid = cost < SelectorScanner.MIN_COUNTED_COST || cost <= cursor.prepaidCost()
+                || queue.services().matching().tryCharge(cost);
+        cursor.setPrepaidCost(0);
         if (!paid) {
-            cursor.yielded = true;
-            queue.services.matching().defer(cost, () -> {
-                cursor.prepaidCost = cost;
-                cursor.yielded = false;
+            cursor.setYielded(true);
+            queue.services().matching().defer(cost, () -> {
+                cursor.setPrepaidCost(cost);
+                cursor.setYielded(false);
                 resume(List.of(consumer));
             });
         }
@@ -224,7 +226,7 @@ final class StreamScanner {
         long missed = consumer.cursor().skipTo(0, firstOffset);
         if (missed > 0) {
             missedMessages += missed;
-            queue.services.counters().add(Counter.STREAM_MESSAGES_MISSED, missed);
+            queue.services().counters().add(Counter.STREAM_MESSAGES_MISSED, missed);
             LogEvent.STREAM_CONSUMER_OVERTAKEN.log(LOG, missLog, queue.loop().nanoTime(),
                     "Retention overtook consumer '{}' of connection {} on {}: it missed {} messages and continues at offset {}",
                     consumer.spec().tag(), consumer.client().toString(), queue.toString(), missed, firstOffset);

@@ -37,13 +37,13 @@ public final class EnqueueHandler {
     private final boolean ofSession;
 
     /** Whether the queue is new, and the connection that created it has yet to add its consumer. */
-    public boolean awaitsFirstConsumer = true;
+    private boolean awaitsFirstConsumer = true;
 
     /** Selects the topics whose persistent messages a session collects while it has no connection. */
-    public Predicate<String> offlineTopics = _ -> true;
+    private Predicate<String> offlineTopics = _ -> true;
 
-    public final ScheduledDeliveryHandler scheduled;
-    public final OverflowPolicyHandler overflow;
+    private final ScheduledDeliveryHandler scheduled;
+    private final OverflowPolicyHandler overflow;
     private final Dispatcher dispatcher;
     private final ExpiryScheduler expiry;
     /** Null unless this is a last-value queue. */
@@ -69,6 +69,22 @@ public final class EnqueueHandler {
         this.ofSession = queue.kind() == QueueKind.SESSION;
     }
 
+    public void setAwaitsFirstConsumer(boolean awaitsFirstConsumer) {
+        this.awaitsFirstConsumer = awaitsFirstConsumer;
+    }
+
+    public void setOfflineTopics(Predicate<String> offlineTopics) {
+        this.offlineTopics = offlineTopics;
+    }
+
+    public ScheduledDeliveryHandler scheduled() {
+        return scheduled;
+    }
+
+    public OverflowPolicyHandler overflow() {
+        return overflow;
+    }
+
     public @Nullable BrokerError enqueue(Message incoming, long position, int share, boolean reserved,
             @Nullable Producer producer) {
         Message message = withOwnCharge(incoming);
@@ -81,7 +97,7 @@ public final class EnqueueHandler {
         if (rejection != null) {
             queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
             queue.account().recordRejected();
-            queue.dequeue.refuse(message, position, share);
+            queue.dequeue().refuse(message, position, share);
             return rejection;
         }
         if (!add(message, position, share)) {
@@ -91,9 +107,9 @@ public final class EnqueueHandler {
         if (producer != null) {
             overflow.onEnqueued(producer);
         }
-        if (producer != null && stream == null && queue.consumers.hasLocal() && queue.ready.size() > 0
+        if (producer != null && stream == null && queue.consumers().hasLocal() && queue.ready().size() > 0
                 && !queue.isPaused()) {
-            queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
+            queue.throttle().onEnqueued(producer, queue.ready().size(), queue.pending().bodyBytes());
         }
         return null;
     }
@@ -101,8 +117,8 @@ public final class EnqueueHandler {
     public void enqueuePromised(List<CommittedMessage> messages, boolean reserved) {
         boolean anyPaged = false;
         for (CommittedMessage each : messages) {
-            long location = each.location(queue.durable);
-            int share = each.share(queue.durable);
+            long location = each.location(queue.durable());
+            int share = each.share(queue.durable());
             if (each.message() == null) {
                 enqueuePaged(each, Charges.ofQueue(each.charge(), queue.account()), location, share,
                         reserved);
@@ -137,21 +153,21 @@ public final class EnqueueHandler {
         if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisherId())) {
             queue.observers().onDiscarded(committed.historyId(), discardReason(fits, message.publisherId()));
             if (fits || reserved) {
-                queue.dequeue.releaseAccounts(message.sizeBytes(), charge);
+                queue.dequeue().releaseAccounts(message.sizeBytes(), charge);
             } else if (charge != null) {
                 charge.onRemoved(queue.loop());
             }
             if (PagedIndex.isTransient(location)) {
-                queue.journal.releaseTransient(PagedIndex.position(location), share);
+                queue.journal().releaseTransient(PagedIndex.position(location), share);
             } else {
-                queue.journal.recordRemoval(location, share, null);
+                queue.journal().recordRemoval(location, share, null);
             }
             return;
         }
         queue.rates.countIn();
         queue.observers().onEnqueuedPaged(committed, location);
         ScheduledMessage entry = new ScheduledMessage(
-                queue.ready.level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
+                queue.ready().level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
                 queue.clock().fromWall(message.notBeforeMillis()), null, charge);
         if (isEarly(message.notBeforeMillis())) {
@@ -167,14 +183,14 @@ public final class EnqueueHandler {
     private boolean admit(Message message, long position, int share, boolean reserved) {
         if (!overflow.tryCount(message.sizeBytes(), reserved)) {
             queue.observers().onDiscarded(message.historyId(), discardReason(false, message.publisherId()));
-            queue.dequeue.releaseRejected(message, position, share, reserved);
+            queue.dequeue().releaseRejected(message, position, share, reserved);
             return false;
         }
         if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
-                || (ofSession && !awaitsFirstConsumer && queue.consumers.isEmpty()
+                || (ofSession && !awaitsFirstConsumer && queue.consumers().isEmpty()
                         && !(message.durable() && offlineTopics.test(message.arrivalAddress(queue.id()))))) {
             queue.observers().onDiscarded(message.historyId(), discardReason(true, message.publisherId()));
-            queue.dequeue.releaseRejected(message, position, share, true);
+            queue.dequeue().releaseRejected(message, position, share, true);
             return false;
         }
         return true;
@@ -190,8 +206,8 @@ public final class EnqueueHandler {
     }
 
     private boolean isExcludedByNoLocal(long publisherId) {
-        return options.noLocal() && queue.owner != null && publisherId != ConnectionIdentity.NO_CONNECTION
-                && publisherId == queue.owner.connectionId();
+        return options.noLocal() && queue.owner() != null && publisherId != ConnectionIdentity.NO_CONNECTION
+                && publisherId == queue.owner().connectionId();
     }
 
     /** The broker's own streams record a message when it is published, whatever its delivery time. */
@@ -206,28 +222,28 @@ public final class EnqueueHandler {
             addOrSchedule(message, position, share);
             return true;
         }
-        long written = queue.journal.writeDurable(message);
+        long written = queue.journal().writeDurable(message);
         if (written < 0) {
             queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
             queue.account().recordRejected();
-            queue.dequeue.releaseRejected(message, position, share, true);
+            queue.dequeue().releaseRejected(message, position, share, true);
         } else {
-            addOrSchedule(message, written, queue.journal.lastRecordBytes());
+            addOrSchedule(message, written, queue.journal().lastRecordBytes());
         }
         return written >= 0;
     }
 
     private void addOrSchedule(Message message, long position, int share) {
         queue.observers().onEnqueued(message, position);
-        queue.rates.countIn();
+        queue.rates().countIn();
         long expiresAt = expiry.expiresAt(message);
         if (isEarly(message.notBeforeMillis())) {
-            scheduled.add(queue.ready.level(message.priority()), message, position, share, expiresAt);
+            scheduled.add(queue.ready().level(message.priority()), message, position, share, expiresAt);
             queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         } else if (stream != null) {
             stream.append(position, share, message.headerBytes(), message.bodyBytes());
             releaseTopicCharge(message.charge());
-            queue.memory.releaseUnretained(message);
+            queue.memory().releaseUnretained(message);
             expiry.trackPaged();
             overflow.dropOverflow();
         } else {
@@ -238,10 +254,10 @@ public final class EnqueueHandler {
     private void appendPaged(ScheduledMessage entry) {
         if (stream == null) {
             pager.appendScheduled(entry);
-            queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+            queue.pending().onAdded(entry.bodyBytes(), entry.expiresAtMillis());
         } else {
-            stream.append(entry.location, entry.share, entry.headerBytes, entry.bodyBytes);
-            releaseTopicCharge(entry.charge);
+            stream.append(entry.location(), entry.share(), entry.headerBytes(), entry.bodyBytes());
+            releaseTopicCharge(entry.charge());
         }
     }
 
@@ -254,15 +270,15 @@ public final class EnqueueHandler {
 
     /** @param waited whether the message was scheduled and so may have expired already */
     private void append(Message message, long position, int share, long expiresAt, boolean waited) {
-        int level = queue.ready.level(message.priority());
+        int level = queue.ready().level(message.priority());
         if (dispatcher.tryDispatchDirectly(message, level, position, share, expiresAt, waited)) {
             return;
         }
         pager.topics().onAppending(message, level);
-        long sequence = queue.ready.nextSequence(level);
+        long sequence = queue.ready().nextSequence(level);
         if (pager.tryAppend(level, position, share, message, expiresAt)) {
             onAppended(message, level, sequence);
-            queue.pending.onAdded(message.bodyBytes(), expiresAt);
+            queue.pending().onAdded(message.bodyBytes(), expiresAt);
             if (lastValues != null) {
                 lastValues.onAppended(message, level, position);
                 dispatcher.readAhead(); // the last resident message may have been replaced
@@ -274,20 +290,19 @@ public final class EnqueueHandler {
             dispatcher.dispatchNewPaged();
             return;
         }
-        QueueEntry entry = new QueueEntry(queue, message, queue.ready.takeSequence(level), expiresAt);
-        entry.position = position;
-        entry.share = share;
-        entry.waited = waited;
-        queue.memory.retain(message);
-        queue.pending.append(entry);
-        onAppended(message, level, entry.sequence);
+        QueueEntry entry = new QueueEntry(queue, message, queue.ready().takeSequence(level), expiresAt);
+        entry.setRecord(position, share);
+        entry.setWaited(waited);
+        queue.memory().retain(message);
+        queue.pending().append(entry);
+        onAppended(message, level, entry.sequence());
         if (lastValues != null) {
             lastValues.onAppended(message, level, position);
         }
         dispatcher.dispatchNew();
         if (entry.isReady()) {
-            entry.waited = true;
-            if (entry.expiresAtMillis != QueueEntry.NEVER) {
+            entry.setWaited(true);
+            if (entry.steadyExpiryMillis() != QueueEntry.NEVER) {
                 expiry.track(entry);
             }
             overflow.dropOverflow();
@@ -296,15 +311,15 @@ public final class EnqueueHandler {
     }
 
     private void onAppended(Message message, int level, long sequence) {
-        queue.consumers.onAppended(queue, message, level, sequence);
+        queue.consumers().onAppended(queue, message, level, sequence);
         // A fan-out would decode the IDs once for each of its queues.
-        queue.search.onAppended(message, level, sequence, !queue.consumers.hasUnfiltered() && !message.isShared());
+        queue.search().onAppended(message, level, sequence, !queue.consumers().hasUnfiltered() && !message.isShared());
     }
 
     void onDue(ScheduledMessage entry) {
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
-        if (entry.message != null) {
-            append(entry.message, QueueEntry.NOT_JOURNALED, 0, entry.expiresAtMillis, true);
+        if (entry.message() != null) {
+            append(entry.message(), QueueEntry.NOT_JOURNALED, 0, entry.expiresAtMillis(), true);
             return;
         }
         appendPaged(entry);

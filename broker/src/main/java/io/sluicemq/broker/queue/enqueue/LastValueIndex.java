@@ -58,7 +58,7 @@ public final class LastValueIndex {
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
     private Map<Object, Value> values;
     /** Null unless this is the queue of retained messages. */
-    public final @Nullable RetainedTopicIndex retained;
+    private final @Nullable RetainedTopicIndex retained;
     /** The searches for retained messages that wait for the scan, or for the end of a back-off. */
     private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
 
@@ -71,7 +71,11 @@ public final class LastValueIndex {
         this.pager = pager;
         this.dispatcher = dispatcher;
         this.retained = queue.kind() == QueueKind.RETAINED ? new RetainedTopicIndex(queue, pager, this) : null;
-        this.values = retained == null ? new HashMap<>() : retained.values;
+        this.values = retained == null ? new HashMap<>() : retained.values();
+}
+
+    public @Nullable RetainedTopicIndex retained() {
+        return retained;
     }
 
     public long sizeBytes() {
@@ -86,7 +90,7 @@ public final class LastValueIndex {
         if (retained != null) {
             retained.onKeysChanged(key, entries, user);
         } else {
-            queue.memory.adjust((long) entries * ENTRY_BYTES);
+            queue.memory().adjust((long) entries * ENTRY_BYTES);
         }
     }
 
@@ -110,14 +114,14 @@ public final class LastValueIndex {
 
     /** Indexes the message that was just appended to a level, and removes its predecessor. */
     public void onAppended(Message message, int level, long location) {
-        index(message, level, queue.ready.nextSequence(level) - 1, location, true);
+        index(message, level, queue.ready().nextSequence(level) - 1, location, true);
     }
 
     /** Schedules the scan of the recovered messages. The journal must have started. */
     public void scanRecovered() {
-        for (int level = 0; level < queue.ready.levels(); level++) {
-            if (queue.ready.nextSequence(level) > 0) {
-                scan(level, 0, queue.ready.nextSequence(level));
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            if (queue.ready().nextSequence(level) > 0) {
+                scan(level, 0, queue.ready().nextSequence(level));
             }
         }
     }
@@ -143,7 +147,7 @@ public final class LastValueIndex {
     }
 
     public void onLengthChanged() {
-        if (!sweepScheduled && values.size() > 2L * queue.ready.size()) {
+        if (!sweepScheduled && values.size() > 2L * queue.ready().size()) {
             sweepScheduled = true;
             queue.loop().execute(this::sweep);
         }
@@ -165,8 +169,8 @@ public final class LastValueIndex {
     }
 
     private boolean isReady(Value value) {
-        return queue.ready.isPaged(value.level, value.sequence)
-                || queue.ready.find(value.level, value.sequence) != null;
+        return queue.ready().isPaged(value.level, value.sequence)
+                || queue.ready().find(value.level, value.sequence) != null;
     }
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
@@ -205,10 +209,10 @@ public final class LastValueIndex {
         if (value == null || !isReady(value)) {
             return;
         }
-        if (queue.ready.isPaged(value.level, value.sequence)) {
+        if (queue.ready().isPaged(value.level, value.sequence)) {
             pager.remover().drop(value.level, value.sequence, RemovalReason.REPLACED);
         } else {
-            queue.dequeue.evict(requireNonNull(queue.ready.find(value.level, value.sequence)),
+            queue.dequeue().evict(requireNonNull(queue.ready().find(value.level, value.sequence)),
                     RemovalReason.REPLACED);
         }
     }
@@ -226,10 +230,10 @@ public final class LastValueIndex {
         void start() {
             long bytes = 0;
             for (; next < range.from + sequences.length && (bytes == 0 || bytes < pager.scanBytes()); next++) {
-                PagedIndex paged = queue.ready.findPaged(level);
-                if (paged == null || !queue.ready.isPaged(level, next)) {
-                    if (queue.ready.find(level, next) instanceof QueueEntry entry) {
-                        index(entry.message, level, next, entry.position, false);
+                PagedIndex paged = queue.ready().findPaged(level);
+                if (paged == null || !queue.ready().isPaged(level, next)) {
+                    if (queue.ready().find(level, next) instanceof QueueEntry entry) {
+                        index(entry.queuedMessage(), level, next, entry.position(), false);
                     }
                 } else if (paged.message(next) instanceof Message pinned) {
                     index(pinned, level, next, PagedIndex.IN_MEMORY, false);
@@ -242,7 +246,7 @@ public final class LastValueIndex {
             if (count == 0) {
                 onComplete(0, null);
             } else {
-                queue.journal.read(positions, count, bytes, this);
+                queue.journal().read(positions, count, bytes, this);
             }
         }
 
@@ -260,7 +264,7 @@ public final class LastValueIndex {
                 next = sequences[read];
                 // A read also fails if the message was removed, or moved by compaction.
                 if (failure != null
-                        && queue.ready.isPagedAt(level, next, positions[read])) {
+                        && queue.ready().isPagedAt(level, next, positions[read])) {
                     pager.onReadFailed(level, next, failure);
                 }
             }
@@ -270,7 +274,7 @@ public final class LastValueIndex {
             scanning = false;
             if (unscanned.isEmpty()) {
                 if (retains()) {
-                    queue.journal.requestDiskSample(); // the publishers are known now
+                    queue.journal().requestDiskSample(); // the publishers are known now
                 }
                 dispatcher.suspend(false);
                 queue.onReadCompleted();

@@ -81,7 +81,7 @@ public final class OverflowPolicyHandler {
         int bytes = reserved ? 0 : sizeBytes;
         int messages = reserved ? 0 : 1;
         if (!queue.account().overflowsWith(bytes, messages)
-                || !queue.account().overflowsWith(bytes - queue.ready.sizeBytes(), messages - queue.ready.size())
+                || !queue.account().overflowsWith(bytes - queue.ready().sizeBytes(), messages - queue.ready().size())
                         && dropOldestFor(bytes, messages)) {
             if (!reserved) {
                 queue.account().addUnreserved(bytes, messages);
@@ -101,7 +101,7 @@ public final class OverflowPolicyHandler {
     }
 
     private @Nullable BrokerError rejection(int messages, long bodyBytes) {
-        long total = queue.ready.size() + (long) scheduled.size() + messages;
+        long total = queue.ready().size() + (long) scheduled.size() + messages;
         if (total > MAX_MESSAGES) {
             return new BrokerError.LimitReached("messages in a queue", queue.name(), queue.account().virtualHost(),
                     MAX_MESSAGES);
@@ -109,7 +109,7 @@ public final class OverflowPolicyHandler {
         if (!limit.rejects()) {
             return null;
         }
-        long totalBytes = queue.pending.bodyBytes() + scheduled.bodyBytes() + bodyBytes;
+        long totalBytes = queue.pending().bodyBytes() + scheduled.bodyBytes() + bodyBytes;
         return limit.isExceededBy(total, totalBytes) ? limit.error(total) : null;
     }
 
@@ -175,14 +175,14 @@ public final class OverflowPolicyHandler {
         int budget = dropScheduled ? 0 : MAX_DROPS_PER_ITERATION;
         long dropped = 0;
         long before = queue.account().usedBytes();
-        while (queue.ready.size() > 0 && queue.account().overflowsWith(bytes, messages)) {
+        while (queue.ready().size() > 0 && queue.account().overflowsWith(bytes, messages)) {
             enough = dropped >= budget && dropped >= messages && before - queue.account().usedBytes() >= bytes;
             if (enough) {
                 scheduleDrop();
                 break;
             }
-            int level = queue.ready.lowest();
-            QueueEntry entry = queue.ready.first(level);
+            int level = queue.ready().lowest();
+            QueueEntry entry = queue.ready().first(level);
             if (entry == null && awaitsIndex(level)) {
                 enough = true;
                 break;
@@ -191,7 +191,7 @@ public final class OverflowPolicyHandler {
                 stopped = true;
                 pager.remover().dropFirst(level, RemovalReason.RING);
             } else {
-                queue.dequeue.evict(entry, RemovalReason.RING);
+                queue.dequeue().evict(entry, RemovalReason.RING);
             }
             queue.account().recordDropped();
             dropped++;
@@ -207,20 +207,20 @@ public final class OverflowPolicyHandler {
 
     /** Drops a message that the ring of its topic has evicted, unless it is no longer ready. */
     public void evict(int level, long sequence) {
-        long before = queue.ready.sizeBytes();
-        if (queue.ready.find(level, sequence) instanceof QueueEntry entry) {
-            queue.dequeue.evict(entry, RemovalReason.RING);
-        } else if (queue.ready.isPaged(level, sequence)) {
+        long before = queue.ready().sizeBytes();
+        if (queue.ready().find(level, sequence) instanceof QueueEntry entry) {
+            queue.dequeue().evict(entry, RemovalReason.RING);
+        } else if (queue.ready().isPaged(level, sequence)) {
             pager.remover().drop(level, sequence, RemovalReason.RING);
         } else {
-            if (queue.ready.isStored(level, sequence)) {
-                load(queue.ready.paged(level), sequence, () -> evict(level, sequence));
+            if (queue.ready().isStored(level, sequence)) {
+                load(queue.ready().paged(level), sequence, () -> evict(level, sequence));
             }
             return;
         }
         queue.account().recordDropped();
-        slowConsumers.onDropped(1, Math.max(0, before - queue.ready.sizeBytes()));
-        if (queue.ready.size() > 0 && queue.ready.first() == null) {
+        slowConsumers.onDropped(1, Math.max(0, before - queue.ready().sizeBytes()));
+        if (queue.ready().size() > 0 && queue.ready().first() == null) {
             dispatcher.onReadCancelled(); // the new head must be paged in
         }
     }
@@ -232,12 +232,12 @@ public final class OverflowPolicyHandler {
 
     /** Loads the index ahead of the drops. Returns whether they have caught up, and continue after the load. */
     private boolean awaitsIndex(int level) {
-        PagedIndex index = queue.ready.paged(level);
+        PagedIndex index = queue.ready().paged(level);
         if (index.stored() == null) {
             return false;
         }
         boolean headStored = index.isHeadStored();
-        long wanted = index.firstSequence() + (headStored ? 0 : queue.journal.indexBlocks().leafEntries());
+        long wanted = index.firstSequence() + (headStored ? 0 : queue.journal().indexBlocks().leafEntries());
         if (!loadingIndex && index.isStoredFrom(wanted)) {
             loadingIndex = true;
             index.load(wanted, this::onIndexLoaded);
@@ -254,7 +254,7 @@ public final class OverflowPolicyHandler {
             queue.loop().schedule(IndexBlockStore.RETRY_NANOS, this::resumeDrops);
         }
         if (throttled instanceof Set<Producer> producers
-                && (!loaded || !dropsStalled || queue.ready.size() <= resumeLength)) {
+                && (!loaded || !dropsStalled || queue.ready().size() <= resumeLength)) {
             throttled = null;
             producers.forEach(each -> queue.loop().send(each.loop(), each::unthrottle));
         }
@@ -273,7 +273,7 @@ public final class OverflowPolicyHandler {
         }
         if (throttled == null) {
             throttled = new LinkedHashSet<>();
-            resumeLength = queue.ready.size() - 1;
+            resumeLength = queue.ready().size() - 1;
         }
         if (throttled.add(producer)) {
             queue.loop().send(producer.loop(), producer::throttle);
@@ -307,12 +307,12 @@ public final class OverflowPolicyHandler {
 
     /** A stream also counts headers, so that empty messages are limited too. It keeps its newest message. */
     private boolean exceedsLengthLimit() {
-        int messages = queue.ready.size();
+        int messages = queue.ready().size();
         if (!queue.options().stream()) {
-            return messages > 0 && limit.isExceededBy(messages, queue.pending.bodyBytes());
+            return messages > 0 && limit.isExceededBy(messages, queue.pending().bodyBytes());
         }
         // The size of a history also covers the overhead of its records.
-        long bytes = queue.ready.sizeBytes()
+        long bytes = queue.ready().sizeBytes()
                 - (queue.kind() == QueueKind.HISTORY ? 0 : (long) Message.OVERHEAD_BYTES * messages);
         if (messages > 0 && bytes > shrinkToBytes) {
             return true;
@@ -333,17 +333,17 @@ public final class OverflowPolicyHandler {
         for (int remaining = MAX_DROPS_PER_ITERATION;
                 exceedsLengthLimit();
                 remaining--) {
-            if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue.mustDeferEviction()) {
+            if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue().mustDeferEviction()) {
                 return;
             }
             if (remaining == 0) {
                 scheduleDrop();
                 return;
             }
-            int level = queue.ready.lowest();
-            QueueEntry entry = queue.ready.first(level);
+            int level = queue.ready().lowest();
+            QueueEntry entry = queue.ready().first(level);
             if (entry != null) {
-                queue.dequeue.evict(entry, RemovalReason.LENGTH_LIMIT);
+                queue.dequeue().evict(entry, RemovalReason.LENGTH_LIMIT);
             } else if (pager.isLoading(level) || queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
                 // It is dropped once it has been paged in.
                 pager.load(level);

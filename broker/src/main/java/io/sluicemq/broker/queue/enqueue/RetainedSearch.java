@@ -65,16 +65,16 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         if (paged.isEmpty()) {
             onComplete(0, null);
         } else {
-            queue.journal.read(paged.stream().mapToLong(Paged::position).toArray(), paged.size(), bytes, this);
+            queue.journal().read(paged.stream().mapToLong(Paged::position).toArray(), paged.size(), bytes, this);
         }
     }
 
     /** Returns the memory that the message needs. */
     private long add(String topic, long sequence) {
-        PagedIndex index = queue.ready.isPaged(0, sequence) ? queue.ready.paged(0) : null;
+        PagedIndex index = queue.ready().isPaged(0, sequence) ? queue.ready().paged(0) : null;
         Message message = index != null
                 ? index.message(sequence)
-                : queue.ready.find(0, sequence) instanceof QueueEntry entry ? entry.message : null;
+                : queue.ready().find(0, sequence) instanceof QueueEntry entry ? entry.queuedMessage() : null;
         if (message != null) {
             onMessage(message);
             return message.memoryBytes();
@@ -106,7 +106,7 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
             while (!messages.isEmpty() && messages.getLast().routingKey().compareTo(unread.topic()) > 0) {
                 messages.removeLast().releaseBody();
             }
-            if (failure != null && queue.ready.isPagedAt(0, unread.sequence(), unread.position())) {
+            if (failure != null && queue.ready().isPagedAt(0, unread.sequence(), unread.position())) {
                 pager.onReadFailed(0, unread.sequence(), failure);
             }
         }

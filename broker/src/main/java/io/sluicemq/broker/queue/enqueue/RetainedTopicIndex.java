@@ -47,7 +47,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
     /** @param value null if the topic had no message */
     private record Pin(@Nullable Value value, RefCount cursors, Holder holder, int bytes) {}
 
-    final TreeMap<Object, Value> values = new TreeMap<>();
+    private final TreeMap<Object, Value> values = new TreeMap<>();
 
     private final QueueState queue;
     private final QueuePager pager;
@@ -76,9 +76,13 @@ public final class RetainedTopicIndex implements RetainedTopics {
         this.index = index;
     }
 
+    TreeMap<Object, Value> values() {
+        return values;
+    }
+
     /** @param user null for pins, and for a message whose record does not name its user */
     private Share memory(@Nullable String user) {
-        return queue.services.topologyMemory().user(user == null ? "" : user).address(queue.name());
+        return queue.services().topologyMemory().user(user == null ? "" : user).address(queue.name());
     }
 
     private static long bytesOf(Object topic) {
@@ -295,10 +299,10 @@ public final class RetainedTopicIndex implements RetainedTopics {
         @Override
         public void read(Callback<Batch> callback) {
             long cost = prefix.equals(key) ? 0 : RetainedSearch.cost(values.size(), key);
-            if (cost <= MessageFilter.INLINE_COST || queue.services.matching().tryCharge(cost)) {
+            if (cost <= MessageFilter.INLINE_COST || queue.services().matching().tryCharge(cost)) {
                 search(callback);
             } else {
-                queue.services.matching().defer(cost, () -> search(callback));
+                queue.services().matching().defer(cost, () -> search(callback));
             }
         }
 

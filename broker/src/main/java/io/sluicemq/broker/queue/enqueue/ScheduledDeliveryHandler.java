@@ -80,10 +80,10 @@ public final class ScheduledDeliveryHandler {
     private ScheduledIndex openIndex() {
         if (index == null) {
             // Recovery leaves the charges of the messages in index blocks with the pager.
-            index = new ScheduledIndex(queue.journal.indexBlocks(), () -> {
+            index = new ScheduledIndex(queue.journal().indexBlocks(), () -> {
                 addMemoryBytes(0);
                 pager.updateMemoryUsage();
-            }, entry -> entry.charge = pager.takeCharge(PagedIndex.position(entry.location)));
+            }, entry -> entry.setCharge(pager.takeCharge(PagedIndex.position(entry.location()))));
         }
         return index;
     }
@@ -112,7 +112,7 @@ public final class ScheduledDeliveryHandler {
                 (long) ScheduledMessage.HEAP_BYTES * (inMemory().size() - residents) + openIndex().referenceBytes();
         long delta = messageBytes + indexBytes - before;
         memoryBytes += delta;
-        queue.memory.adjust(delta);
+        queue.memory().adjust(delta);
     }
 
     long bodyBytes() {
@@ -123,34 +123,34 @@ public final class ScheduledDeliveryHandler {
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long location = position;
         int bytes = share;
-        if (position == QueueEntry.NOT_JOURNALED && queue.memory.isTight()) {
-            long written = queue.journal.writeTransient(message);
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory().isTight()) {
+            long written = queue.journal().writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
-                bytes = queue.journal.lastRecordBytes();
+                bytes = queue.journal().lastRecordBytes();
             }
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         if (!inMemory) {
-            queue.memory.releaseUnretained(message);
+            queue.memory().releaseUnretained(message);
         }
         add(new ScheduledMessage(
                 level, location, bytes, message.header().length, message.bodyBytes(), expiresAtMillis,
                 queue.clock().fromWall(message.notBeforeMillis()), inMemory ? message : null, message.charge()));
         startTimer();
         if (needsPageOut()) {
-            queue.journal.requestPageOut();
+            queue.journal().requestPageOut();
         }
     }
 
     public boolean needsPageOut() {
-        return residentBytes > 0 && queue.memory.isLow();
+        return residentBytes > 0 && queue.memory().isLow();
     }
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
         if (pagingOut == null && needsPageOut()) {
-            pagingOut = new ArrayDeque<>(inMemory().stream().filter(entry -> entry.message != null).toList());
+            pagingOut = new ArrayDeque<>(inMemory().stream().filter(entry -> entry.message() != null).toList());
         }
         while (pagingOut != null && !pagingOut.isEmpty()) {
             if (budget.isExhausted()) {
@@ -167,42 +167,42 @@ public final class ScheduledDeliveryHandler {
 
     private void writeNext(ArrayDeque<ScheduledMessage> remaining, PageOutBudget budget) {
         ScheduledMessage entry = remaining.removeLast();
-        Message message = entry.message;
+        Message message = entry.message();
         if (message == null) {
             return; // it became due meanwhile
         }
-        long position = queue.journal.writeTransient(message);
+        long position = queue.journal().writeTransient(message);
         if (position == QueueJournal.JOURNAL_FULL) {
             remaining.addLast(entry);
             budget.onJournalFull();
         } else if (position >= 0) {
             int before = memoryBytes(entry);
-            entry.location = position + PagedIndex.TRANSIENT;
-            entry.share = queue.journal.lastRecordBytes();
-            entry.message = null;
+            entry.setLocation(position + PagedIndex.TRANSIENT);
+            entry.setShare(queue.journal().lastRecordBytes());
+            entry.setMessage(null);
             residentBytes -= message.memoryBytes();
             residents--;
-            budget.spend(entry.share);
+            budget.spend(entry.share());
             queue.counters().addPagedOut(message.memoryBytes());
             addMemoryBytes(-before);
-            queue.memory.releaseUnretained(message);
+            queue.memory().releaseUnretained(message);
         }
     }
 
     /** Adds an entry that is counted in the account; {@link #startTimer} must follow. */
     void add(ScheduledMessage entry) {
 
-        if (entry.message == null) {
-            entry.charge = Charges.onPagedOut(entry.charge, queue.loop());
+        if (entry.message() == null) {
+            entry.setCharge(Charges.onPagedOut(entry.charge(), queue.loop()));
         }
-        if (entry.arrivalOrder == ScheduledMessage.UNNUMBERED) {
-            entry.arrivalOrder = nextArrivalOrder++;
+        if (entry.arrivalOrder() == ScheduledMessage.UNNUMBERED) {
+            entry.setArrivalOrder(nextArrivalOrder++);
         }
         openIndex().add(entry);
         sizeBytes += entry.sizeBytes();
-        bodyBytes += entry.bodyBytes;
-        if (entry.message != null) {
-            residentBytes += entry.message.memoryBytes();
+        bodyBytes += entry.bodyBytes();
+        if (entry.message() != null) {
+            residentBytes += entry.message().memoryBytes();
             residents++;
             if (pagingOut != null) {
                 pagingOut.add(entry);
@@ -212,45 +212,45 @@ public final class ScheduledDeliveryHandler {
     }
 
     private static int memoryBytes(ScheduledMessage entry) {
-        if (entry.message == null) {
+        if (entry.message() == null) {
             return 0;
         }
-        return entry.message.isShared() ? Message.ENTRY_BYTES : entry.message.memoryBytes();
+        return entry.message().isShared() ? Message.ENTRY_BYTES : entry.message().memoryBytes();
     }
 
     /** Removes a message for an admin operation, which settles the entry. It stays in the queue's account. */
     public QueueEntry take(ScheduledMessage scheduled, Message content, PagedEntryMapper mapper) {
-        queue.memory.retain(content);
+        queue.memory().retain(content);
         onRemoved(scheduled);
         queue.counters().add(Counter.DELAYED_MESSAGES, -1);
-        if (scheduled.message == null) {
-            queue.dequeue.correctSize(content.charge(scheduled.charge), scheduled.sizeBytes());
+        if (scheduled.message() == null) {
+            queue.dequeue().correctSize(content.charge(scheduled.charge()), scheduled.sizeBytes());
         }
-        scheduled.message = null; // a page-out in progress must skip it
+        scheduled.setMessage(null); // a page-out in progress must skip it
         return mapper.toEntry(
-                content, QueueEntry.SCHEDULED, scheduled.location, scheduled.share, scheduled.expiresAtMillis);
+                content, QueueEntry.SCHEDULED, scheduled.location(), scheduled.share(), scheduled.expiresAtMillis());
     }
 
     /** Reverses {@link #take}. */
     public void putBack(QueueEntry entry) {
-        ScheduledMessage scheduled = ScheduledMessage.of(entry, queue.ready.level(entry));
+        ScheduledMessage scheduled = ScheduledMessage.of(entry, queue.ready().level(entry));
         entry.markRemoved();
         add(scheduled);
         queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         startTimer();
-        if (scheduled.message == null) {
-            queue.dequeue.releaseMemory(entry.message);
+        if (scheduled.message() == null) {
+            queue.dequeue().releaseMemory(entry.queuedMessage());
         } else {
-            queue.memory.adjust(-memoryBytes(scheduled)); // the entry had retained the same amount
+            queue.memory().adjust(-memoryBytes(scheduled)); // the entry had retained the same amount
         }
     }
 
     private void onRemoved(ScheduledMessage entry) {
         openIndex().remove(entry);
-        residents -= entry.message == null ? 0 : 1;
+        residents -= entry.message() == null ? 0 : 1;
         sizeBytes -= entry.sizeBytes();
-        bodyBytes -= entry.bodyBytes;
-        residentBytes -= entry.message == null ? 0 : entry.message.memoryBytes();
+        bodyBytes -= entry.bodyBytes();
+        residentBytes -= entry.message() == null ? 0 : entry.message().memoryBytes();
         addMemoryBytes(-memoryBytes(entry));
     }
 
@@ -263,7 +263,7 @@ public final class ScheduledDeliveryHandler {
             bodyBytes += openIndex().totals().bodyBytes();
             addMemoryBytes(0);
         }
-        recovered.sort(Comparator.comparingLong(entry -> entry.location));
+        recovered.sort(Comparator.comparingLong(entry -> entry.location()));
         recovered.forEach(this::add);
     }
 
@@ -316,7 +316,7 @@ public final class ScheduledDeliveryHandler {
             }
             onRemoved(entry);
             enqueueHandler.onDue(entry);
-            entry.message = null; // a page-out in progress must skip it
+            entry.setMessage(null); // a page-out in progress must skip it
         }
         enqueueHandler.onBatchEnd();
         startTimer();
@@ -353,7 +353,7 @@ public final class ScheduledDeliveryHandler {
         }
         int count = index.size();
         Collection<ScheduledMessage> all = index.takeInMemory();
-        queue.journal.discard(index.takeAll(), queueDeleted);
+        queue.journal().discard(index.takeAll(), queueDeleted);
         residents = 0;
         pagingOut = null;
         stopTimer();
@@ -364,19 +364,19 @@ public final class ScheduledDeliveryHandler {
         queue.account().release(queue.loop(), accountBytes, count);
         addMemoryBytes(0);
         Iterator<ScheduledMessage> remaining = all.iterator();
-        queue.journal.discardInSlices(() -> {
+        queue.journal().discardInSlices(() -> {
             if (!remaining.hasNext()) {
                 return false;
             }
             ScheduledMessage entry = remaining.next();
             addMemoryBytes(-memoryBytes(entry));
-            if (entry.charge != null) {
-                entry.charge.onRemoved(queue.loop());
+            if (entry.charge() != null) {
+                entry.charge().onRemoved(queue.loop());
             }
-            if (entry.message == null) {
-                queue.dequeue.removeFromJournal(entry.location, entry.share, queueDeleted, null);
+            if (entry.message() == null) {
+                queue.dequeue().removeFromJournal(entry.location(), entry.share(), queueDeleted, null);
             } else {
-                queue.memory.releaseUnretained(entry.message);
+                queue.memory().releaseUnretained(entry.message());
             }
             return true;
         });
@@ -396,7 +396,7 @@ public final class ScheduledDeliveryHandler {
 
     public void findPositions(long lowest, long highest, LongPredicate candidate, LongConsumer found) {
         for (ScheduledMessage entry : inMemory()) {
-            long position = PagedIndex.position(entry.location);
+            long position = PagedIndex.position(entry.location());
             if (position >= Math.max(0, lowest) && position <= highest && candidate.test(position)) {
                 found.accept(position);
             }
@@ -408,12 +408,12 @@ public final class ScheduledDeliveryHandler {
             index.beginMove(lowest, highest, relocation, moved);
         }
         for (ScheduledMessage entry : inMemory()) {
-            long position = PagedIndex.position(entry.location);
+            long position = PagedIndex.position(entry.location());
             if (position >= Math.max(0, lowest) && position <= highest) {
                 long to = relocation.applyAsLong(position);
                 if (to >= 0) {
-                    entry.location += to - position;
-                    moved.onMoved(position, to, entry.share);
+                    entry.relocateBy(to - position);
+                    moved.onMoved(position, to, entry.share());
                 }
             }
         }

@@ -21,21 +21,69 @@ public final class ConsumerCursor {
     /** Sequence numbers requeued before the position, by level; elements may be null. */
     private final List<TreeSet<Long>> requeued = new ArrayList<>(0);
     /** The level for which it awaits a journal read; negative if none. */
-    public int readLevel = -1;
+    private int readLevel = -1;
     /** Serial number of the last read made for this consumer. */
-    public long lastRead;
+    private long lastRead;
     /** Size of its next read, in messages. */
-    public int batch = MIN_BATCH;
+    private int batch = MIN_BATCH;
 
     public static final int MIN_BATCH = 16;
 
     /** Whether the scan budget ran out, so that it continues in a later loop iteration. */
-    public boolean yielded;
+    private boolean yielded;
     /** The matching work that its last turn paid for and that it has not used yet. */
-    public long prepaidCost;
+    private long prepaidCost;
 
     /** In a stream, the time in epoch milliseconds whose offset has yet to be found; otherwise 0. */
-    public long seekMillis;
+    private long seekMillis;
+
+    public int readLevel() {
+        return readLevel;
+    }
+
+    public void setReadLevel(int readLevel) {
+        this.readLevel = readLevel;
+    }
+
+    public long lastRead() {
+        return lastRead;
+    }
+
+    public void setLastRead(long lastRead) {
+        this.lastRead = lastRead;
+    }
+
+    public int batch() {
+        return batch;
+    }
+
+    public void setBatch(int batch) {
+        this.batch = batch;
+    }
+
+    public boolean yielded() {
+        return yielded;
+    }
+
+    public void setYielded(boolean yielded) {
+        this.yielded = yielded;
+    }
+
+    public long prepaidCost() {
+        return prepaidCost;
+    }
+
+    public void setPrepaidCost(long prepaidCost) {
+        this.prepaidCost = prepaidCost;
+    }
+
+    public long seekMillis() {
+        return seekMillis;
+    }
+
+    public void setSeekMillis(long seekMillis) {
+        this.seekMillis = seekMillis;
+    }
 
     public boolean awaitsRead() {
         return readLevel >= 0;

@@ -16,9 +16,9 @@ public final class PreparedSend implements CommittedMessage {
     private final @Nullable HistoryId historyId;
     private final boolean recovered;
     /** A paged index location; changed by compaction. */
-    public long location;
+    private long location;
 
-    public @Nullable MessageCapacityCharge charge;
+    private @Nullable MessageCapacityCharge charge;
 
     public PreparedSend(CommittedMessage source, boolean journaledQueue) {
         this.message = source.message();
@@ -39,6 +39,22 @@ public final class PreparedSend implements CommittedMessage {
         this.location = send.position();
         this.historyId = null;
         this.recovered = true;
+    }
+
+    public long location() {
+        return location;
+    }
+
+    public void setLocation(long location) {
+        this.location = location;
+    }
+
+    public void relocateBy(long delta) {
+        location += delta;
+    }
+
+    public void setCharge(@Nullable MessageCapacityCharge charge) {
+        this.charge = charge;
     }
 
     public XaRecord.Send toRecord() {

@@ -78,13 +78,13 @@ public final class QueueConsumer {
     private long sampledNanos;
 
     /** How many of its deliveries an open transaction has acknowledged; 0 for a small transaction. */
-    public int uncommitted;
+    private int uncommitted;
 
     /** Whether it was told that it has reached the limit of its {@link #allowance}. */
-    public boolean limitReported;
+    private boolean limitReported;
 
     /** How long it has waited for its {@link #allowance} without receiving or acknowledging a message. */
-    public int stalledSeconds;
+    private int stalledSeconds;
     private long windowBytes = WINDOW_BYTES;
     /** Null unless the journal is replicated. */
     private @Nullable HeldDeliveries held;
@@ -95,7 +95,7 @@ public final class QueueConsumer {
     /** Whether an operator has paused the queue. */
     private boolean queuePaused;
     /** Whether the consumer is a link that empties a draining shard. */
-    public boolean ignoresQueuePause;
+    private boolean ignoresQueuePause;
     private boolean ended;
     private @Nullable Owner owner;
     private int unsettled;
@@ -103,51 +103,51 @@ public final class QueueConsumer {
 
     private long unsettledBytes;
     /** Null without slow-consumer settings. */
-    public @Nullable ConsumerActivityListener listener;
+    private @Nullable ConsumerActivityListener listener;
     private boolean stoppedByLimit;
     /** Number of messages marked undeliverable to this consumer. */
-    public int refusals;
+    private int refusals;
     /** The number of the queue's latest assignment of a message group to it; 0 if it has had none. */
-    public long latestGroup;
+    private long latestGroup;
     private @Nullable ConsumerCursor cursor;
     /** For a scanning consumer: whether unscanned messages may exist. */
-    public boolean mayMatch = true;
-    public boolean inRotation;
+    private boolean mayMatch = true;
+    private boolean inRotation;
 
     /** Its position in the order of subscription, from 1. */
-    public long number;
+    private long number;
 
     /** Whether only the messages that an index finds for its selector are offered to it. */
-    public boolean idle;
+    private boolean idle;
 
     /** The conditions by which the queue's search index finds candidates for its selector. */
-    public final List<SearchKey> searchKeys;
+    private final List<SearchKey> searchKeys;
 
     /** Its own {@code x-consumer-timeout}; 0 if the timeout of the queue applies. */
-    public final long timeoutMillis;
-    public final UnsentDeliveries unsent = new UnsentDeliveries();
+    private final long timeoutMillis;
+    private final UnsentDeliveries unsent = new UnsentDeliveries();
     /** Null until its first unacknowledged delivery, and without paging. */
-    public @Nullable UnackedAllowance allowance;
+    private @Nullable UnackedAllowance allowance;
 
     /** Null unless it acknowledges the messages of a non-destructive queue. */
-    public @Nullable UnsettledCopies copies;
+    private @Nullable UnsettledCopies copies;
     /** Null unless it reads a stream. */
-    public @Nullable StreamSubscription stream;
+    private @Nullable StreamSubscription stream;
 
     /** Null unless its address limits the prefetch. */
-    public @Nullable PrefetchWindow prefetchWindow;
+    private @Nullable PrefetchWindow prefetchWindow;
 
     /** Selects the messages that a link to another broker may take; null for any other consumer. */
-    public @Nullable Predicate<QueueEntry> linkRule;
+    private @Nullable Predicate<QueueEntry> linkRule;
 
     /** The matching work that {@link #linkRule} needed for the latest message. */
-    public long linkRuleCost;
+    private long linkRuleCost;
 
     /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
-    public boolean scans;
+    private boolean scans;
 
     /** Whether its get or drain waits for a message from another partition. */
-    public boolean awaitsTransfer;
+    private boolean awaitsTransfer;
 
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
@@ -161,6 +161,150 @@ public final class QueueConsumer {
         this.credit = isPresettled() || spec.prefetch() == 0 ? UNLIMITED : spec.prefetch();
         this.limit = spec.credit() == ConsumerSpec.CreditMode.LIMIT ? 0 : Long.MAX_VALUE;
         this.stoppedByLimit = limit == 0;
+    }
+
+    public void setUncommitted(int uncommitted) {
+        this.uncommitted = uncommitted;
+    }
+
+    public boolean limitReported() {
+        return limitReported;
+    }
+
+    public void setLimitReported(boolean limitReported) {
+        this.limitReported = limitReported;
+    }
+
+    public int stalledSeconds() {
+        return stalledSeconds;
+    }
+
+    public void setStalledSeconds(int stalledSeconds) {
+        this.stalledSeconds = stalledSeconds;
+    }
+
+    public void setIgnoresQueuePause(boolean ignoresQueuePause) {
+        this.ignoresQueuePause = ignoresQueuePause;
+    }
+
+    public @Nullable ConsumerActivityListener listener() {
+        return listener;
+    }
+
+    public void setListener(@Nullable ConsumerActivityListener listener) {
+        this.listener = listener;
+    }
+
+    public int refusals() {
+        return refusals;
+    }
+
+    public void addRefusals(int delta) {
+        refusals += delta;
+    }
+
+    public long latestGroup() {
+        return latestGroup;
+    }
+
+    public void setLatestGroup(long latestGroup) {
+        this.latestGroup = latestGroup;
+    }
+
+    public boolean mayMatch() {
+        return mayMatch;
+    }
+
+    public void setMayMatch(boolean mayMatch) {
+        this.mayMatch = mayMatch;
+    }
+
+    public boolean inRotation() {
+        return inRotation;
+    }
+
+    public void setInRotation(boolean inRotation) {
+        this.inRotation = inRotation;
+    }
+
+    public long number() {
+        return number;
+    }
+
+    public void setNumber(long number) {
+        this.number = number;
+    }
+
+    public boolean idle() {
+        return idle;
+    }
+
+    public void setIdle(boolean idle) {
+        this.idle = idle;
+    }
+
+    public List<SearchKey> searchKeys() {
+        return searchKeys;
+    }
+
+    public long timeoutMillis() {
+        return timeoutMillis;
+    }
+
+    public UnsentDeliveries unsent() {
+        return unsent;
+    }
+
+    public @Nullable UnackedAllowance allowance() {
+        return allowance;
+    }
+
+    public void setAllowance(@Nullable UnackedAllowance allowance) {
+        this.allowance = allowance;
+    }
+
+    public @Nullable UnsettledCopies copies() {
+        return copies;
+    }
+
+    public @Nullable StreamSubscription stream() {
+        return stream;
+    }
+
+    public @Nullable PrefetchWindow prefetchWindow() {
+        return prefetchWindow;
+    }
+
+    public void setPrefetchWindow(@Nullable PrefetchWindow prefetchWindow) {
+        this.prefetchWindow = prefetchWindow;
+    }
+
+    public @Nullable Predicate<QueueEntry> linkRule() {
+        return linkRule;
+    }
+
+    public void setLinkRule(@Nullable Predicate<QueueEntry> linkRule) {
+        this.linkRule = linkRule;
+    }
+
+    public void setLinkRuleCost(long linkRuleCost) {
+        this.linkRuleCost = linkRuleCost;
+    }
+
+    public boolean scans() {
+        return scans;
+    }
+
+    public void setScans(boolean scans) {
+        this.scans = scans;
+    }
+
+    public boolean awaitsTransfer() {
+        return awaitsTransfer;
+    }
+
+    public void setAwaitsTransfer(boolean awaitsTransfer) {
+        this.awaitsTransfer = awaitsTransfer;
     }
 
     public ConsumerSpec spec() {
@@ -316,15 +460,15 @@ public final class QueueConsumer {
 
     /** Returns the work of {@link #matches}, in units of {@link MessageFilter#cost}. */
     public long matchCost(QueueEntry entry) {
-        return (spec.filter() == null ? 0 : spec.filter().cost(entry.message))
+        return (spec.filter() == null ? 0 : spec.filter().cost(entry.queuedMessage()))
                 + linkRuleCost
-                + (stream == null || stream.filterValues().isEmpty() ? 0 : entry.message.headerBytes())
-                + (constraint == null ? 0 : constraint.cost(entry.message));
+                + (stream == null || stream.filterValues().isEmpty() ? 0 : entry.queuedMessage().headerBytes())
+                + (constraint == null ? 0 : constraint.cost(entry.queuedMessage()));
     }
 
     /** Applies the constraint, and reports the first message that it excludes. */
     public boolean canReceive(QueueEntry entry) {
-        if (constraint == null || constraint.cost(entry.message) == 0) {
+        if (constraint == null || constraint.cost(entry.queuedMessage()) == 0) {
             return true;
         }
         QueueEntry preview = entry.copy();
@@ -332,16 +476,16 @@ public final class QueueConsumer {
         boolean allowed = constraint.allows(preview);
         if (!allowed && !skipReported && !(constraint instanceof SameMessageConstraint)) {
             skipReported = true;
-            entry.queue.onSkipped(client, constraint);
+            entry.owner().onSkipped(client, constraint);
         }
         return allowed;
     }
 
     /** Applies every condition on what it receives. */
     public boolean matches(QueueEntry entry) {
-        Message message = entry.message;
+        Message message = entry.queuedMessage();
         return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
-                && (spec.filter() == null || spec.filter().matches(entry.queue.propertiesOf(message)))
+                && (spec.filter() == null || spec.filter().matches(entry.owner().propertiesOf(message)))
                 && (stream == null || stream.matches(message))
                 && !entry.isRefusedBy(this)
                 && canReceive(entry)
@@ -350,7 +494,7 @@ public final class QueueConsumer {
 
     /** Returns whether its scan continues after a read or in a later loop iteration. */
     public boolean isScanPending() {
-        return cursor != null && (cursor.awaitsRead() || cursor.yielded);
+        return cursor != null && (cursor.awaitsRead() || cursor.yielded());
     }
 
     public ConsumerCursor cursor() {

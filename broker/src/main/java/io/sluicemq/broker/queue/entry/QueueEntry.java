@@ -44,55 +44,55 @@ public final class QueueEntry implements Delivery, Runnable {
 
     private static final Outcome[] OUTCOMES = Outcome.values();
 
-    public final QueueEntryOwner queue;
+    private final QueueEntryOwner queue;
     /**
      * Replaced by {@link Message#withoutContent} when an unacknowledged message is paged out. Only the queue's loop
      * writes it; another loop may see either value, and can rely only on its final fields, such as the sizes.
      */
-    public Message message;
+    private Message message;
     /** Arrival order within its priority level; preserved when requeued. */
-    public final long sequence;
+    private final long sequence;
     /** Epoch milliseconds, or {@link #NEVER}. */
-    public final long expiresAtMillis;
+    private final long expiresAtMillis;
     /**
      * While {@link #inRing}, its absolute slot in the ring of resident messages. While unacknowledged, its end offset
      * in the bytes dispatched to its consumer.
      */
-    public long slot;
-    public boolean inRing;
-    public boolean inExpiryHeap;
+    private long slot;
+    private boolean inRing;
+    private boolean inExpiryHeap;
 
     /** Whether immediate dispatch failed; only then does a message with a TTL of zero expire. */
-    public boolean waited;
+    private boolean waited;
 
-    public boolean redelivered;
+    private boolean redelivered;
     /** Whether a client received and returned it without a failure. */
-    public boolean acquired;
+    private boolean acquired;
     /** Number of ready messages left after a get took this one. */
-    public int remaining;
-    public int deliveryCount;
+    private int remaining;
+    private int deliveryCount;
     /** Whether it is counted as unsettled by the owner of its message group. */
-    public boolean inGroup;
+    private boolean inGroup;
     /** Whether a purge, or the commit that acknowledges it, has taken over its usage in the queue's account. */
-    public boolean capacityTransferred;
+    private boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
-    public QueueConsumer @Nullable [] refusedBy;
+    private QueueConsumer @Nullable [] refusedBy;
     /** The reason and the annotations for its dead letter. */
-    public RejectionDetails rejection = RejectionDetails.NONE;
+    private RejectionDetails rejection = RejectionDetails.NONE;
 
     /** Null while the message is ready or its redelivery is delayed. */
-    public @Nullable QueueConsumer consumer;
+    private @Nullable QueueConsumer consumer;
     /**
      * Journal position or {@link #NOT_JOURNALED}; changed by compaction. The lowest bit marks the transient record of
      * a message that is or was paged out, as in the paged index.
      */
-    public long position = NOT_JOURNALED;
+    private long position = NOT_JOURNALED;
     /** Bytes of its record that this entry accounts for. In a delivery from a stream, the size of the message. */
-    public int share;
+    private int share;
     /** Links in the list of unacknowledged messages. */
-    public @Nullable QueueEntry previous;
+    private @Nullable QueueEntry previous;
 
-    public @Nullable QueueEntry next;
+    private @Nullable QueueEntry next;
     /** The consumer's own reference to the message; null once released. */
     private @Nullable Message delivered;
 
@@ -108,6 +108,135 @@ public final class QueueEntry implements Delivery, Runnable {
         this.message = message;
         this.sequence = sequence;
         this.expiresAtMillis = expiresAtMillis;
+    }
+
+    public Message queuedMessage() {
+        return message;
+    }
+
+    public void setMessage(Message message) {
+        this.message = message;
+    }
+
+    public long sequence() {
+        return sequence;
+    }
+
+    public long steadyExpiryMillis() {
+        return expiresAtMillis;
+    }
+
+    public long slot() {
+        return slot;
+    }
+
+    public void setSlot(long slot) {
+        this.slot = slot;
+    }
+
+    public boolean inRing() {
+        return inRing;
+    }
+
+    public void setInRing(boolean inRing) {
+        this.inRing = inRing;
+    }
+
+    public boolean inExpiryHeap() {
+        return inExpiryHeap;
+    }
+
+    public void setInExpiryHeap(boolean inExpiryHeap) {
+        this.inExpiryHeap = inExpiryHeap;
+    }
+
+    public boolean waited() {
+        return waited;
+    }
+
+    public void setWaited(boolean waited) {
+        this.waited = waited;
+    }
+
+    public void setRedelivered(boolean redelivered) {
+        this.redelivered = redelivered;
+    }
+
+    public boolean acquired() {
+        return acquired;
+    }
+
+    public void setAcquired(boolean acquired) {
+        this.acquired = acquired;
+    }
+
+    public void setRemaining(int remaining) {
+        this.remaining = remaining;
+    }
+
+    public void setDeliveryCount(int deliveryCount) {
+        this.deliveryCount = deliveryCount;
+    }
+
+    public boolean inGroup() {
+        return inGroup;
+    }
+
+    public void setInGroup(boolean inGroup) {
+        this.inGroup = inGroup;
+    }
+
+    public boolean capacityTransferred() {
+        return capacityTransferred;
+    }
+
+    public QueueConsumer @Nullable [] refusedBy() {
+        return refusedBy;
+    }
+
+    public void setRefusedBy(QueueConsumer @Nullable [] refusedBy) {
+        this.refusedBy = refusedBy;
+    }
+
+    public RejectionDetails rejection() {
+        return rejection;
+    }
+
+    public void setRejection(RejectionDetails rejection) {
+        this.rejection = rejection;
+    }
+
+    public @Nullable QueueConsumer consumer() {
+        return consumer;
+    }
+
+    public void setRecord(long position, int share) {
+        this.position = position;
+        this.share = share;
+    }
+
+    public void relocateBy(long delta) {
+        position += delta;
+    }
+
+    public int share() {
+        return share;
+    }
+
+    public @Nullable QueueEntry previous() {
+        return previous;
+    }
+
+    public void setPrevious(@Nullable QueueEntry previous) {
+        this.previous = previous;
+    }
+
+    public @Nullable QueueEntry next() {
+        return next;
+    }
+
+    public void setNext(@Nullable QueueEntry next) {
+        this.next = next;
     }
 
     /** Returns a detached copy for a browser. */
@@ -244,7 +373,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public void releaseMessage() {
         delivered = null;
         if (isUnsettledCopy()) {
-            message = assignedConsumer().stream == null ? message.withoutContent() : SENT_FROM_STREAM;
+            message = assignedConsumer().stream() == null ? message.withoutContent() : SENT_FROM_STREAM;
         } else if (assignedConsumer().hasEnded()) {
             // Gets and ended consumers report no written bytes, which would otherwise notify the queue.
             queue.loop().execute(queue::onMessageReleased);

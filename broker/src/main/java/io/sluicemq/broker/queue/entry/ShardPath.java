@@ -33,24 +33,24 @@ public final class ShardPath {
      * @param moved false if the message is to count as published on its new shard
      */
     public static List<String> next(QueueEntry entry, boolean moved) {
-        List<String> path = nodes(entry.message.path());
+        List<String> path = nodes(entry.queuedMessage().path());
         if (moved) {
             path.add(MOVED);
         }
-        if (entry.redelivered) {
-            path.add(DELIVERED + entry.deliveryCount);
+        if (entry.redelivered()) {
+            path.add(DELIVERED + entry.deliveryCount());
         }
         return path;
     }
 
     /** Continues the redelivery flag and the delivery count that the message had on its previous shard. */
     public static void inheritDeliveries(QueueEntry entry) {
-        List<String> path = entry.message.path();
+        List<String> path = entry.queuedMessage().path();
         if (!path.isEmpty() && path.getLast().startsWith(DELIVERED)) {
             String count = path.getLast().substring(DELIVERED.length());
-            entry.redelivered = true;
+            entry.markRedelivered();
             if (!count.isEmpty() && count.length() <= MAX_DIGITS && count.chars().allMatch(Character::isDigit)) {
-                entry.deliveryCount = Math.max(entry.deliveryCount, Integer.parseInt(count));
+                entry.setDeliveryCount(Math.max(entry.deliveryCount(), Integer.parseInt(count)));
             }
         }
     }

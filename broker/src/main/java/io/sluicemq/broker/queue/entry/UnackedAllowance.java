@@ -30,7 +30,7 @@ public final class UnackedAllowance {
     private int messages;
     private boolean exhausted;
     /** The number of active consumers that refer to it. */
-    public int consumers;
+    private int consumers;
 
     /**
      * @param exhaustedCount receives 1 when the allowance becomes exhausted, and -1 when that ends
@@ -41,6 +41,14 @@ public final class UnackedAllowance {
         this.exhaustedCount = exhaustedCount;
         this.retryLater = () -> loop.execute(this::retry);
         this.onAvailable = onAvailable;
+    }
+
+    public int consumers() {
+        return consumers;
+    }
+
+    public void addConsumers(int delta) {
+        consumers += delta;
     }
 
     public boolean isExhausted() {

@@ -32,8 +32,8 @@ public final class UncommittedDeliveries {
 
     public void add(Delivery delivery) {
         if (++total > UNCOUNTED && delivery.origin() instanceof QueueEntry entry
-                && entry.consumer instanceof QueueConsumer consumer && !consumer.hasEnded()) {
-            Source source = new Source(entry.queue, consumer);
+                && entry.consumer() instanceof QueueConsumer consumer && !consumer.hasEnded()) {
+            Source source = new Source(entry.owner(), consumer);
             counts.merge(source, 1, Integer::sum);
             if (unreported.add(source) && unreported.size() == 1) {
                 // Use a later task, because some protocols acknowledge directly before they commit.

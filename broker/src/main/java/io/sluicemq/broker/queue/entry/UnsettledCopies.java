@@ -40,8 +40,8 @@ public final class UnsettledCopies {
     /** Prepares a copy for its delivery, and returns whether the consumer must settle it. */
     public boolean add(QueueEntry copy) {
         if (!failures.isEmpty() && failures.remove(keyOf(copy)) instanceof Integer count) {
-            copy.redelivered = true;
-            copy.deliveryCount = count;
+            copy.markRedelivered();
+            copy.setDeliveryCount(count);
         }
         if (unsettled == MAX_COPIES) {
             return false;
@@ -54,12 +54,12 @@ public final class UnsettledCopies {
     /** Returns whether the consumer must receive the message again. */
     public boolean settle(QueueEntry copy, Outcome outcome) {
         unsettled--;
-        int count = copy.deliveryCount + (outcome == Outcome.REQUEUED ? 1 : 0);
-        QueueOptions options = copy.queue.options();
+        int count = copy.deliveryCount() + (outcome == Outcome.REQUEUED ? 1 : 0);
+        QueueOptions options = copy.owner().options();
         boolean again = (outcome == Outcome.REQUEUED || outcome == Outcome.RELEASED || outcome == Outcome.RETURNED)
                 && !(options.hasDeliveryLimit() && count > options.deliveryLimit());
-        if (again && (count > 0 || copy.redelivered)) {
-            recordFailure(copy.message.priority(), copy.sequence, count);
+        if (again && (count > 0 || copy.redelivered())) {
+            recordFailure(copy.queuedMessage().priority(), copy.sequence(), count);
         }
         return again;
     }
@@ -91,6 +91,6 @@ public final class UnsettledCopies {
     }
 
     private static Key keyOf(QueueEntry copy) {
-        return new Key(copy.message.priority(), copy.sequence);
+        return new Key(copy.queuedMessage().priority(), copy.sequence());
     }
 }

@@ -72,10 +72,10 @@ public final class ExpiryScheduler {
 
     /** Replayed messages have the times of the wall clock, which may have been set back between two of them. */
     private void index(QueueEntry entry) {
-        if (isOutOfOrder(entry.message) || entry.expiresAtMillis < latestOrderedMillis) {
-            queue.expiryIndex.add(entry);
+        if (isOutOfOrder(entry.queuedMessage()) || entry.steadyExpiryMillis() < latestOrderedMillis) {
+            queue.expiryIndex().add(entry);
         } else {
-            latestOrderedMillis = entry.expiresAtMillis;
+            latestOrderedMillis = entry.steadyExpiryMillis();
         }
     }
 
@@ -83,18 +83,18 @@ public final class ExpiryScheduler {
     public void track(QueueEntry entry) {
         index(entry);
         long now = queue.clock().millis();
-        if (entry.expiresAtMillis <= now && !mustSuspend()) {
-            queue.dequeue.evict(entry, RemovalReason.EXPIRED);
-        } else if (entry.expiresAtMillis < timerMillis) {
-            startTimer(entry.expiresAtMillis, now);
+        if (entry.steadyExpiryMillis() <= now && !mustSuspend()) {
+            queue.dequeue().evict(entry, RemovalReason.EXPIRED);
+        } else if (entry.steadyExpiryMillis() < timerMillis) {
+            startTimer(entry.steadyExpiryMillis(), now);
         }
     }
 
     public void onPagedIn(QueueEntry entry) {
         index(entry);
-        if (entry.expiresAtMillis < timerMillis) {
+        if (entry.steadyExpiryMillis() < timerMillis) {
             // The timer may have fired during the read.
-            startTimer(entry.expiresAtMillis, queue.clock().millis());
+            startTimer(entry.steadyExpiryMillis(), queue.clock().millis());
         }
     }
 
@@ -112,7 +112,7 @@ public final class ExpiryScheduler {
     }
 
     private boolean pagedMayExpire() {
-        return queue.pending.hasExpiring() && retentionMillis() != QueueOptions.NONE;
+        return queue.pending().hasExpiring() && retentionMillis() != QueueOptions.NONE;
     }
 
     /** Returns how long a message outlives the time in its index entry, which in a stream is that of the append. */
@@ -122,7 +122,7 @@ public final class ExpiryScheduler {
 
     /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
     private boolean mustSuspend() {
-        boolean full = queue.dequeue.mustDeferEviction() || queue.isFrozen() || indexing.getAsBoolean();
+        boolean full = queue.dequeue().mustDeferEviction() || queue.isFrozen() || indexing.getAsBoolean();
         suspended |= full;
         return full;
     }
@@ -147,16 +147,16 @@ public final class ExpiryScheduler {
             return;
         }
         long now = queue.clock().millis();
-        QueueEntry entry = queue.expiryIndex.first();
-        while (entry != null && entry.expiresAtMillis <= now) {
+        QueueEntry entry = queue.expiryIndex().first();
+        while (entry != null && entry.steadyExpiryMillis() <= now) {
             if (mustSuspend()) {
                 return;
             }
-            queue.dequeue.evict(entry, RemovalReason.EXPIRED);
-            entry = queue.expiryIndex.first();
+            queue.dequeue().evict(entry, RemovalReason.EXPIRED);
+            entry = queue.expiryIndex().first();
         }
         if (entry != null) {
-            startTimer(entry.expiresAtMillis, now);
+            startTimer(entry.steadyExpiryMillis(), now);
         }
         if (pagedMayExpire()) {
             paged.expireDue(now - retentionMillis(), queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));

@@ -52,8 +52,8 @@ public final class QueueExpiryTimer {
         stop();
         long expires = queue.options().expiresMillis();
         long millis = expires == QueueOptions.NONE ? autoDeleteMillis : expires;
-        if (millis > 0 && queue.consumers.isEmpty() && !queue.isRemoved()) {
-            enqueuedWhenEmpty = isEmpty() ? queue.rates.enqueued() : -1;
+        if (millis > 0 && queue.consumers().isEmpty() && !queue.isRemoved()) {
+            enqueuedWhenEmpty = isEmpty() ? queue.rates().enqueued() : -1;
             timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
         }
     }
@@ -69,7 +69,7 @@ public final class QueueExpiryTimer {
         boolean expires = queue.options().expiresMillis() != QueueOptions.NONE;
         if (expires && queue.kind().has(QueueKind.Rule.EXPIRY)) {
             queue.remove();
-        } else if (isEmpty() && enqueuedWhenEmpty == queue.rates.enqueued() && !queue.isPaused()) {
+        } else if (isEmpty() && enqueuedWhenEmpty == queue.rates().enqueued() && !queue.isPaused()) {
             deletedAsUnused = !expires;
             queue.remove();
         } else {

@@ -30,23 +30,23 @@ public final class ExpiryIndex {
 
     /** Adds a ready entry that may expire out of order. */
     public void add(QueueEntry entry) {
-        if (entry.inExpiryHeap) {
+        if (entry.inExpiryHeap()) {
             stale--;
             return;
         }
         if (heap == null) {
-            heap = new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.expiresAtMillis));
+            heap = new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.steadyExpiryMillis()));
         }
-        entry.inExpiryHeap = true;
+        entry.setInExpiryHeap(true);
         heap.add(entry);
     }
 
     public void onRemoved(QueueEntry entry) {
-        if (heap == null || !entry.inExpiryHeap) {
+        if (heap == null || !entry.inExpiryHeap()) {
             return;
         }
         stale++;
-        staleBytes += entry.message.memoryBytes();
+        staleBytes += entry.queuedMessage().memoryBytes();
         if (stale >= MIN_STALE_FOR_REBUILD && stale * 2 > heap.size()
                 || staleBytes > MIN_STALE_BYTES_FOR_REBUILD + STALE_BYTES_PER_ENTRY * heap.size()) {
             rebuild(heap);
@@ -56,7 +56,7 @@ public final class ExpiryIndex {
     /** Drops the entries that a purge has removed. */
     public void onPurged() {
         if (heap != null) {
-            heap.forEach(entry -> entry.inExpiryHeap = false);
+            heap.forEach(entry -> entry.setInExpiryHeap(false));
             heap = null;
             stale = 0;
             staleBytes = 0;
@@ -65,12 +65,12 @@ public final class ExpiryIndex {
 
     private void rebuild(PriorityQueue<QueueEntry> all) {
         PriorityQueue<QueueEntry> live =
-                new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.expiresAtMillis));
+                new PriorityQueue<>(Comparator.comparingLong((QueueEntry e) -> e.steadyExpiryMillis()));
         for (QueueEntry entry : all) {
             if (entry.isReady()) {
                 live.add(entry);
             } else {
-                entry.inExpiryHeap = false;
+                entry.setInExpiryHeap(false);
             }
         }
         heap = live;
@@ -87,7 +87,7 @@ public final class ExpiryIndex {
         QueueEntry fromHeap = heap.peek();
         while (fromHeap != null && !fromHeap.isReady()) {
             heap.remove();
-            fromHeap.inExpiryHeap = false;
+            fromHeap.setInExpiryHeap(false);
             stale--;
             fromHeap = heap.peek();
         }
@@ -95,6 +95,8 @@ public final class ExpiryIndex {
             heap = null;
             return fromOrder;
         }
-        return fromOrder == null || fromHeap.expiresAtMillis < fromOrder.expiresAtMillis ? fromHeap : fromOrder;
+        return fromOrder == null || fromHeap.steadyExpiryMillis() < fromOrder.steadyExpiryMillis()
+                ? fromHeap
+                : fromOrder;
     }
 }

@@ -78,7 +78,7 @@ public final class IndexSeeker {
         long end = Long.MAX_VALUE;
         if (index.stored() instanceof StoredIndex stored && stored.find(request::reaches) instanceof IndexBlock block) {
             if (block.firstSequence() < inMemory) {
-                open(stored.store, block, request, listener);
+                open(stored.store(), block, request, listener);
                 return;
             }
             end = block.firstSequence();

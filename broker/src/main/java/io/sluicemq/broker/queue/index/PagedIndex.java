@@ -207,7 +207,7 @@ public final class PagedIndex {
 
     /** Returns the first entry in memory from a sequence number on that is not pinned; {@link Long#MAX_VALUE} if none. */
     long firstUnpinned(long sequence) {
-        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next()) {
             for (int i = chunk.indexOf(sequence); i < chunk.to() && chunk.pinned() < chunk.live(); i++) {
                 if (chunk.location(i) >= 0) {
                     return chunk.sequence(i);
@@ -220,7 +220,7 @@ public final class PagedIndex {
     /** Returns up to {@code max} entries in memory from the range {@code [from, to]}. The list ends before a pinned one. */
     List<IndexEntry> collect(long from, long to, int max) {
         List<IndexEntry> entries = new ArrayList<>();
-        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next()) {
             for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
                 if (entries.size() == max || chunk.sequence(i) > to || chunk.location(i) == IN_MEMORY) {
                     return entries;
@@ -235,7 +235,7 @@ public final class PagedIndex {
 
     /** Returns the first entry in memory from a sequence number and a time on; {@link Long#MAX_VALUE} if none. */
     long firstInMemory(long sequence, long millis) {
-        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(sequence); chunk != null; chunk = chunk.next()) {
             for (int i = chunk.indexOf(sequence); i < chunk.to(); i++) {
                 if (!chunk.isHole(i) && chunk.expiresAt(i) >= millis) {
                     return chunk.sequence(i);
@@ -338,7 +338,7 @@ public final class PagedIndex {
         nextSequence = Math.max(nextSequence, sequence + 1);
         if (first == null || !first.canPrepend(sequence)) {
             // Prepends are usually few, so chunks grow only after one has been filled.
-            int capacity = first != null && first.fillsBackwards ? capacityFor(2 * first.capacity()) : capacityFor(0);
+            int capacity = first != null && first.fillsBackwards() ? capacityFor(2 * first.capacity()) : capacityFor(0);
             dropIfEmpty();
             linkAfter(null, new PagedIndexChunk(capacity, true));
         }
@@ -463,11 +463,11 @@ public final class PagedIndex {
     /** Returns the last chunk starting at or before {@code sequence}, else the first. The index is not empty. */
     private PagedIndexChunk chunkOf(long sequence) {
         PagedIndexChunk chunk = lastVisited == null ? requireNonNull(first) : lastVisited;
-        while (chunk.previous != null && chunk.sequence(chunk.from()) > sequence) {
-            chunk = chunk.previous;
+        while (chunk.previous() != null && chunk.sequence(chunk.from()) > sequence) {
+            chunk = chunk.previous();
         }
-        while (chunk.next != null && chunk.next.sequence(chunk.next.from()) <= sequence) {
-            chunk = chunk.next;
+        while (chunk.next() != null && chunk.next().sequence(chunk.next().from()) <= sequence) {
+            chunk = chunk.next();
         }
         lastVisited = chunk;
         return chunk;
@@ -508,18 +508,18 @@ public final class PagedIndex {
     }
 
     private void linkAfter(@Nullable PagedIndexChunk before, PagedIndexChunk chunk) {
-        chunk.previous = before;
+        chunk.setPrevious(before);
         if (before == null) {
-            chunk.next = first;
+            chunk.setNext(first);
             first = chunk;
         } else {
-            chunk.next = before.next;
-            before.next = chunk;
+            chunk.setNext(before.next());
+            before.setNext(chunk);
         }
-        if (chunk.next == null) {
+        if (chunk.next() == null) {
             last = chunk;
         } else {
-            chunk.next.previous = chunk;
+            chunk.next().setPrevious(chunk);
         }
         chunks++;
         indexBytes += chunk.bytes();
@@ -533,15 +533,15 @@ public final class PagedIndex {
     }
 
     private void unlink(PagedIndexChunk chunk) {
-        if (chunk.previous == null) {
-            first = chunk.next;
+        if (chunk.previous() == null) {
+            first = chunk.next();
         } else {
-            chunk.previous.next = chunk.next;
+            chunk.previous().setNext(chunk.next());
         }
-        if (chunk.next == null) {
-            last = chunk.previous;
+        if (chunk.next() == null) {
+            last = chunk.previous();
         } else {
-            chunk.next.previous = chunk.previous;
+            chunk.next().setPrevious(chunk.previous());
         }
         chunks--;
         if (lastVisited == chunk) {
@@ -627,7 +627,7 @@ public final class PagedIndex {
         int count = 0;
         long bytes = 0;
         long end = stored == null ? Long.MAX_VALUE : stored.firstFrom(from);
-        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next()) {
             for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
                 if (chunk.isHole(i)) {
                     continue;
@@ -647,7 +647,7 @@ public final class PagedIndex {
     /** Returns the accounted size of the unpinned entries with sequence numbers in {@code [from, to]}. */
     public long bytesToRead(long from, long to) {
         long bytes = 0;
-        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = size == 0 ? null : chunkOf(from); chunk != null; chunk = chunk.next()) {
             for (int i = chunk.indexOf(from); i < chunk.to(); i++) {
                 if (chunk.sequence(i) > to) {
                     return bytes;
@@ -665,7 +665,7 @@ public final class PagedIndex {
         if (minExpiresStale) {
             minExpiresStale = false;
             minExpiresAt = QueueEntry.NEVER;
-            for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+            for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
                 minExpiresAt = Math.min(minExpiresAt, chunk.minExpiresAt());
             }
         }
@@ -692,7 +692,7 @@ public final class PagedIndex {
         };
         PagedIndexChunk next;
         for (PagedIndexChunk chunk = first; chunk != null && remaining > 0; chunk = next) {
-            next = chunk.next;
+            next = chunk.next();
             int live = chunk.live();
             if (skip < live && chunk.minExpiresAt() <= due) {
                 long bytesBefore = chunk.bytes();
@@ -715,7 +715,7 @@ public final class PagedIndex {
 
     /** Visits all entries in order. */
     public void forEach(EntryVisitor out) {
-        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
             for (int i = chunk.from(); i < chunk.to(); i++) {
                 if (!chunk.isHole(i)) {
                     chunk.visit(i, out);
@@ -726,7 +726,7 @@ public final class PagedIndex {
 
     /** Like {@link #forEach}, with sequence numbers. */
     public void forEachNumbered(SequencedEntryVisitor out) {
-        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
             for (int i = chunk.from(); i < chunk.to(); i++) {
                 if (!chunk.isHole(i)) {
                     out.entry(chunk.sequence(i), chunk.location(i), chunk.share(i), chunk.headerBytes(i),
@@ -740,7 +740,7 @@ public final class PagedIndex {
     public void findPositions(LongPredicate candidate, long lowest, long highest, LongConsumer found) {
         // Holes and pinned entries have negative positions.
         long from = Math.max(0, lowest);
-        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
             if (chunk.overlaps(from, highest)) {
                 for (int i = chunk.from(); i < chunk.to(); i++) {
                     long position = position(chunk.location(i));
@@ -761,7 +761,7 @@ public final class PagedIndex {
             stored.releaseLoaded(each -> each.overlaps(lowest, highest));
             stored.beginMove(lowest, highest, relocation, out);
         }
-        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
             if (chunk.overlaps(lowest, highest)) {
                 chunk.move(Math.max(0, lowest), highest, relocation, out);
             }
@@ -786,7 +786,7 @@ public final class PagedIndex {
             }
         };
         boolean more = true;
-        for (PagedIndexChunk chunk = last; chunk != null && pinned > 0 && more; chunk = chunk.previous) {
+        for (PagedIndexChunk chunk = last; chunk != null && pinned > 0 && more; chunk = chunk.previous()) {
             if (chunk.pinned() > 0) {
                 long bytesBefore = chunk.bytes();
                 more = chunk.pageOutPinned(counted);
@@ -799,7 +799,7 @@ public final class PagedIndex {
     public IndexSnapshot snapshot() {
         ChunkColumns[] parts = new ChunkColumns[chunks];
         int count = 0;
-        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next) {
+        for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
             parts[count++] = chunk.shareColumns();
         }
         return new IndexSnapshot(parts);

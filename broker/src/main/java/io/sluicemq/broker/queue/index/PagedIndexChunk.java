@@ -26,11 +26,9 @@ final class PagedIndexChunk {
     private static final int ARRAY_HEADER_BYTES = 16;
     private static final int REFERENCE_BYTES = 4;
 
-    @Nullable
-    PagedIndexChunk previous;
-    @Nullable
-    PagedIndexChunk next;
-    final boolean fillsBackwards;
+    private @Nullable PagedIndexChunk previous;
+    private @Nullable PagedIndexChunk next;
+    private final boolean fillsBackwards;
 
     /** Locations, as defined by {@link PagedIndex}. */
     private long[] positions;
@@ -66,6 +64,28 @@ final class PagedIndexChunk {
         bodyBytes = new int[capacity];
         from = fillsBackwards ? capacity : 0;
         to = from;
+    }
+
+    @Nullable
+    PagedIndexChunk previous() {
+        return previous;
+    }
+
+    void setPrevious(@Nullable PagedIndexChunk previous) {
+        this.previous = previous;
+    }
+
+    @Nullable
+    PagedIndexChunk next() {
+        return next;
+    }
+
+    void setNext(@Nullable PagedIndexChunk next) {
+        this.next = next;
+    }
+
+    boolean fillsBackwards() {
+        return fillsBackwards;
     }
 
     int capacity() {

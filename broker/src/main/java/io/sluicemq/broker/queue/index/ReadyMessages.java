@@ -65,8 +65,8 @@ public final class ReadyMessages {
     }
 
     private void countResident(QueueEntry entry, int sign) {
-        residentBytes += sign * entry.message.memoryBytes();
-        residentSizeBytes += sign * entry.message.sizeBytes();
+        residentBytes += sign * entry.queuedMessage().memoryBytes();
+        residentSizeBytes += sign * entry.queuedMessage().sizeBytes();
     }
 
     public int levels() {
@@ -78,7 +78,7 @@ public final class ReadyMessages {
     }
 
     public int level(QueueEntry entry) {
-        return level(entry.message.priority());
+        return level(entry.queuedMessage().priority());
     }
 
     public long nextSequence(int level) {
@@ -96,7 +96,7 @@ public final class ReadyMessages {
     /** Returns whether an entry sorts after the first paged message of its level. */
     public boolean belongsInPagedIndex(QueueEntry entry) {
         int level = level(entry);
-        return hasPaged(level) && entry.sequence > paged(level).firstSequence();
+        return hasPaged(level) && entry.sequence() > paged(level).firstSequence();
     }
 
     /** Returns the paged index of a level that has one. */
@@ -272,8 +272,8 @@ public final class ReadyMessages {
         for (int level = 0; level <= highest; level++) {
             QueueEntry first = levels[level] == null ? null : levels[level].first();
             if (first != null
-                    && first.expiresAtMillis != QueueEntry.NEVER
-                    && (soonest == null || first.expiresAtMillis < soonest.expiresAtMillis)) {
+                    && first.steadyExpiryMillis() != QueueEntry.NEVER
+                    && (soonest == null || first.steadyExpiryMillis() < soonest.steadyExpiryMillis())) {
                 soonest = first;
             }
         }

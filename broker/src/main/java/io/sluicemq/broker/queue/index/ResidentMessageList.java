@@ -39,8 +39,8 @@ public final class ResidentMessageList {
         } else if (tail - head == ring.length) {
             resize(inRing * 2 > ring.length ? ring.length * 2 : ring.length);
         }
-        entry.slot = tail;
-        entry.inRing = true;
+        entry.setSlot(tail);
+        entry.setInRing(true);
         ring[(int) (tail++ & (ring.length - 1))] = entry;
         inRing++;
     }
@@ -49,8 +49,8 @@ public final class ResidentMessageList {
         if (requeued == null) {
             requeued = new TreeMap<>();
         }
-        entry.inRing = false;
-        requeued.put(entry.sequence, entry);
+        entry.setInRing(false);
+        requeued.put(entry.sequence(), entry);
     }
 
     private @Nullable QueueEntry at(long slot) {
@@ -65,7 +65,7 @@ public final class ResidentMessageList {
             return fromRing;
         }
         QueueEntry fromRequeued = requeued.firstEntry().getValue();
-        return fromRing == null || fromRequeued.sequence < fromRing.sequence ? fromRequeued : fromRing;
+        return fromRing == null || fromRequeued.sequence() < fromRing.sequence() ? fromRequeued : fromRing;
     }
 
     /** Returns the entry with this sequence number, or null. */
@@ -78,7 +78,7 @@ public final class ResidentMessageList {
         for (long slot = firstSlot(sequence); slot < tail; slot++) {
             QueueEntry entry = at(slot);
             if (entry != null) {
-                return entry.sequence == sequence ? entry : null;
+                return entry.sequence() == sequence ? entry : null;
             }
         }
         return null;
@@ -104,13 +104,13 @@ public final class ResidentMessageList {
             }
             QueueEntry fromRing = slot < tail ? at(slot) : null;
             boolean isFromRing =
-                    fromRequeued == null || fromRing != null && fromRing.sequence < fromRequeued.sequence;
+                    fromRequeued == null || fromRing != null && fromRing.sequence() < fromRequeued.sequence();
             QueueEntry entry = isFromRing ? fromRing : fromRequeued;
             if (entry == null) {
                 return null;
             }
             if (scanned == max || mustYield.test(consumer, entry)) {
-                stoppedAt = entry.sequence;
+                stoppedAt = entry.sequence();
                 return null;
             }
             scanned++;
@@ -131,7 +131,7 @@ public final class ResidentMessageList {
         while (slot < tail && at(slot) == null) {
             slot++;
         }
-        long first = slot < tail ? requireNonNull(at(slot)).sequence : Long.MAX_VALUE;
+        long first = slot < tail ? requireNonNull(at(slot)).sequence() : Long.MAX_VALUE;
         return requeued != null && requeued.ceilingKey(from) instanceof Long other ? Math.min(first, other) : first;
     }
 
@@ -155,7 +155,7 @@ public final class ResidentMessageList {
             while (slot < high && at(slot) == null) {
                 slot++;
             }
-            if (slot < high && requireNonNull(at(slot)).sequence < from) {
+            if (slot < high && requireNonNull(at(slot)).sequence() < from) {
                 low = slot + 1;
             } else {
                 high = middle;
@@ -165,14 +165,14 @@ public final class ResidentMessageList {
     }
 
     void remove(QueueEntry entry) {
-        if (!entry.inRing) {
-            requireNonNull(requeued).remove(entry.sequence);
+        if (!entry.inRing()) {
+            requireNonNull(requeued).remove(entry.sequence());
             return;
         }
-        entry.inRing = false;
-        ring[(int) (entry.slot & (ring.length - 1))] = null;
+        entry.setInRing(false);
+        ring[(int) (entry.slot() & (ring.length - 1))] = null;
         inRing--;
-        if (entry.slot == head) {
+        if (entry.slot() == head) {
             skipHoles();
         }
         if (ring.length > MIN_RING_SIZE && inRing < ring.length / 8) {
@@ -191,7 +191,7 @@ public final class ResidentMessageList {
             tail--;
         }
         QueueEntry fromRing = requireNonNull(at(tail - 1));
-        if (fromRequeued == null || fromRequeued.sequence < fromRing.sequence) {
+        if (fromRequeued == null || fromRequeued.sequence() < fromRing.sequence()) {
             return fromRing;
         }
         return fromRequeued;
@@ -226,7 +226,7 @@ public final class ResidentMessageList {
         for (long slot = head; slot < tail; slot++) {
             QueueEntry entry = at(slot);
             if (entry != null) {
-                entry.slot = count;
+                entry.setSlot(count);
                 next[count++] = entry;
             }
         }

@@ -55,7 +55,7 @@ public final class ScheduledIndex extends StoredIndex {
 
     public void add(ScheduledMessage entry) {
         if (!inMemory.add(entry)) {
-            throw new IllegalStateException("two scheduled messages have the arrival order " + entry.arrivalOrder);
+            throw new IllegalStateException("two scheduled messages have the arrival order " + entry.arrivalOrder());
         }
     }
 
@@ -114,8 +114,8 @@ public final class ScheduledIndex extends StoredIndex {
     /** Returns the block that starts first among those that end at or after a key, or null. */
     private @Nullable IndexBlock blockFrom(ScheduledMessage key) {
         IndexBlock first = null;
-        for (IndexBlock each : blocks) {
-            if (compare(each.latestMillis(), each.lastSequence(), key.dueAtMillis(), key.arrivalOrder) >= 0
+        for (IndexBlock each : blocks()) {
+            if (compare(each.latestMillis(), each.lastSequence(), key.dueAtMillis(), key.arrivalOrder()) >= 0
                     && (first == null || compareFirst(each, first) < 0)) {
                 first = each;
             }
@@ -125,12 +125,13 @@ public final class ScheduledIndex extends StoredIndex {
 
     private boolean precedes(ScheduledMessage entry, @Nullable IndexBlock block) {
         return block == null
-                || compare(entry.dueAtMillis(), entry.arrivalOrder, block.earliestMillis(), block.firstSequence()) < 0;
+                || compare(entry.dueAtMillis(), entry.arrivalOrder(), block.earliestMillis(), block.firstSequence())
+                        < 0;
     }
 
     /** Schedules the storing of entries if too many are in memory. */
     public void trim() {
-        int max = store.maxScheduledEntries();
+        int max = store().maxScheduledEntries();
         // Entries that cannot be stored must not be examined for every new one.
         if (inMemory.size() > Math.max(max, lowWaterMark + max / 4)) {
             scheduleStore();
@@ -146,13 +147,13 @@ public final class ScheduledIndex extends StoredIndex {
     @Override
     void onLoaded(IndexBlock leaf, List<IndexEntry> entries, boolean moved) {
         entries.stream().map(ScheduledMessage::of).forEach(onLoaded.andThen(this::add));
-        store.release(leaf);
+        store().release(leaf);
         trim();
     }
 
     @Override
     void storeEntries() {
-        int max = store.maxScheduledEntries();
+        int max = store().maxScheduledEntries();
         // No new leaf may span the key of a search, which would load it again.
         if (inMemory.size() > max / 2 && storeRange(inMemory.tailSet(sought, true), max)) {
             storeRange(inMemory.headSet(sought, false), max);
@@ -166,7 +167,7 @@ public final class ScheduledIndex extends StoredIndex {
         int skipped = 0;
         for (Iterator<ScheduledMessage> all = range.iterator(); all.hasNext() && excess.size() < max;) {
             ScheduledMessage each = all.next();
-            if (++skipped > max / 4 && each.message == null && each.charge == null) {
+            if (++skipped > max / 4 && each.message() == null && each.charge() == null) {
                 excess.add(each);
             }
         }
@@ -179,7 +180,7 @@ public final class ScheduledIndex extends StoredIndex {
                 return false;
             }
             part.forEach(inMemory::remove);
-            link(blocks.size(), leaf);
+            link(blocks().size(), leaf);
         }
         if (excess.size() == max) {
             scheduleStore();
@@ -190,7 +191,7 @@ public final class ScheduledIndex extends StoredIndex {
     /** Many directories are in use at once when their ranges overlap. */
     @Override
     int maxBlocks() {
-        return super.maxBlocks() + store.maxScheduledEntries() / MIN_LEAF_ENTRIES;
+        return super.maxBlocks() + store().maxScheduledEntries() / MIN_LEAF_ENTRIES;
     }
 
     @Override

@@ -20,19 +20,19 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     public static final long UNNUMBERED = -1;
     public static final ScheduledMessage BEFORE_ALL = key(Long.MIN_VALUE, 0);
 
-    public final int level;
+    private final int level;
     /** A {@link PagedIndex} location; changed by compaction. */
-    public long location;
-    public int share;
-    public final int headerBytes;
-    public final int bodyBytes;
-    public final long expiresAtMillis;
-    final long notBeforeMillis;
+    private long location;
+    private int share;
+    private final int headerBytes;
+    private final int bodyBytes;
+    private final long expiresAtMillis;
+    private final long notBeforeMillis;
     /** Null if the message is in the journal. */
-    public @Nullable Message message;
+    private @Nullable Message message;
     /** Its charge to accounts other than the queue's; may be null. */
-    public @Nullable MessageCapacityCharge charge;
-    public long arrivalOrder = UNNUMBERED;
+    private @Nullable MessageCapacityCharge charge;
+    private long arrivalOrder = UNNUMBERED;
 
     public ScheduledMessage(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
@@ -49,11 +49,72 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         this.charge = charge;
     }
 
+    public int level() {
+        return level;
+    }
+
+    public long location() {
+        return location;
+    }
+
+    public void setLocation(long location) {
+        this.location = location;
+    }
+
+    public void relocateBy(long delta) {
+        location += delta;
+    }
+
+    public int share() {
+        return share;
+    }
+
+    public void setShare(int share) {
+        this.share = share;
+    }
+
+    public int headerBytes() {
+        return headerBytes;
+    }
+
+    public int bodyBytes() {
+        return bodyBytes;
+    }
+
+    public long expiresAtMillis() {
+        return expiresAtMillis;
+    }
+
+    public @Nullable Message message() {
+        return message;
+    }
+
+    public void setMessage(@Nullable Message message) {
+        this.message = message;
+    }
+
+    public @Nullable MessageCapacityCharge charge() {
+        return charge;
+    }
+
+    public void setCharge(@Nullable MessageCapacityCharge charge) {
+        this.charge = charge;
+    }
+
+    public long arrivalOrder() {
+        return arrivalOrder;
+    }
+
+    public void setArrivalOrder(long arrivalOrder) {
+        this.arrivalOrder = arrivalOrder;
+    }
+
     /** Converts an entry that {@linkplain QueueEntry#isScheduled is scheduled}. */
     public static ScheduledMessage of(QueueEntry entry, int level) {
-        Message message = entry.message;
+        Message message = entry.queuedMessage();
         return new ScheduledMessage(
-                level, entry.position, entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
+                level, entry.position(), entry.share(), message.headerBytes(), message.bodyBytes(),
+                entry.steadyExpiryMillis(),
                 entry.owner().clock().fromWall(message.notBeforeMillis()), entry.hasRecord() ? null : message,
                 message.charge());
     }

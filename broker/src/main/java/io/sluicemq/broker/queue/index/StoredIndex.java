@@ -46,8 +46,8 @@ public abstract class StoredIndex {
     private record Move(long lowest, long highest, LongUnaryOperator relocation,
             PagedIndex.RelocationListener listener) {}
 
-    final IndexBlockStore store;
-    final List<IndexBlock> blocks = new ArrayList<>(0);
+    private final IndexBlockStore store;
+    private final List<IndexBlock> blocks = new ArrayList<>(0);
 
     private final Runnable onChanged;
     private final ArrayDeque<LoadRequest> requests = new ArrayDeque<>(0);
@@ -64,6 +64,14 @@ public abstract class StoredIndex {
     StoredIndex(IndexBlockStore store, Runnable onChanged) {
         this.store = store;
         this.onChanged = onChanged;
+    }
+
+    final IndexBlockStore store() {
+        return store;
+    }
+
+    final List<IndexBlock> blocks() {
+        return blocks;
     }
 
     /** Adds a leaf's entries to memory, and releases the block now or later. */

@@ -30,15 +30,15 @@ final class StoredReadyIndex extends StoredIndex {
     @Nullable
     IndexBlock blockFrom(long sequence) {
         int slot = slotOf(sequence);
-        return slot == blocks.size() ? null : blocks.get(slot);
+        return slot == blocks().size() ? null : blocks().get(slot);
     }
 
     private int slotOf(long sequence) {
         int low = 0;
-        int high = blocks.size();
+        int high = blocks().size();
         while (low < high) {
             int middle = (low + high) >>> 1;
-            if (blocks.get(middle).lastSequence() < sequence) {
+            if (blocks().get(middle).lastSequence() < sequence) {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -65,7 +65,7 @@ final class StoredReadyIndex extends StoredIndex {
     void releaseLoaded(Predicate<IndexBlock> selected) {
         for (int i = unchanged.size() - 1; i >= 0; i--) {
             if (selected.test(unchanged.get(i))) {
-                store.release(unchanged.remove(i));
+                store().release(unchanged.remove(i));
             }
         }
     }
@@ -80,13 +80,13 @@ final class StoredReadyIndex extends StoredIndex {
         if (reusable) {
             unchanged.add(leaf);
         } else {
-            store.release(leaf);
+            store().release(leaf);
         }
     }
 
     @Override
     void storeEntries() {
-        int leafEntries = store.leafEntries();
+        int leafEntries = store().leafEntries();
         List<PagedIndex.Range> kept = new ArrayList<>(index.holds());
         List<IndexEntry> head = index.collect(Long.MIN_VALUE, firstFrom(Long.MIN_VALUE) - 1, leafEntries);
         if (!head.isEmpty()) {

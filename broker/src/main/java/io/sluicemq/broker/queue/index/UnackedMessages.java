@@ -42,7 +42,7 @@ public final class UnackedMessages {
     }
 
     public boolean contains(QueueEntry entry) {
-        return entry.previous != null || oldest == entry;
+        return entry.previous() != null || oldest == entry;
     }
 
     /** Returns {@link #sizeBytes} without the headers, bodies and chunks that are only in the journal. */
@@ -57,14 +57,15 @@ public final class UnackedMessages {
 
     /** Returns whether paging out would free at least as much memory as the entry keeps. */
     public static boolean isPageable(QueueEntry entry) {
-        return entry.message.memoryBytes() >= QueueEntry.MIN_PAGEABLE_BYTES && entry.message.hasContent();
+        return entry.queuedMessage().memoryBytes() >= QueueEntry.MIN_PAGEABLE_BYTES
+                && entry.queuedMessage().hasContent();
     }
 
     /** Returns each entry once, oldest first; null if all were returned. */
     public @Nullable QueueEntry nextUnexamined() {
         QueueEntry entry = unexamined;
         if (entry != null) {
-            unexamined = entry.next;
+            unexamined = entry.next();
         }
         return entry;
     }
@@ -96,57 +97,57 @@ public final class UnackedMessages {
 
     /** Replaces a pageable entry's message with a placeholder. */
     public void dropContent(QueueEntry entry) {
-        pageableBytes -= entry.message.memoryBytes();
-        pagedOutBytes += entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
-        entry.message = entry.message.withoutContent().group(entry.group());
+        pageableBytes -= entry.queuedMessage().memoryBytes();
+        pagedOutBytes += entry.queuedMessage().memoryBytes() - Message.OVERHEAD_BYTES;
+        entry.setMessage(entry.queuedMessage().withoutContent().group(entry.group()));
     }
 
     public void add(QueueEntry entry) {
         if (isPageable(entry)) {
-            pageableBytes += entry.message.memoryBytes();
+            pageableBytes += entry.queuedMessage().memoryBytes();
         }
-        if (!entry.message.hasContent()) {
-            pagedOutBytes += entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
+        if (!entry.queuedMessage().hasContent()) {
+            pagedOutBytes += entry.queuedMessage().memoryBytes() - Message.OVERHEAD_BYTES;
         }
         if (unexamined == null) {
             unexamined = entry;
         }
         size++;
-        sizeBytes += entry.message.sizeBytes();
-        memoryBytes += entry.message.memoryBytes();
-        entry.previous = latest;
+        sizeBytes += entry.queuedMessage().sizeBytes();
+        memoryBytes += entry.queuedMessage().memoryBytes();
+        entry.setPrevious(latest);
         if (latest == null) {
             oldest = entry;
         } else {
-            latest.next = entry;
+            latest.setNext(entry);
         }
         latest = entry;
     }
 
     public void remove(QueueEntry entry) {
         if (isPageable(entry)) {
-            pageableBytes -= entry.message.memoryBytes();
+            pageableBytes -= entry.queuedMessage().memoryBytes();
             removeDeferred(entry);
-        } else if (!entry.message.hasContent()) {
-            pagedOutBytes -= entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
+        } else if (!entry.queuedMessage().hasContent()) {
+            pagedOutBytes -= entry.queuedMessage().memoryBytes() - Message.OVERHEAD_BYTES;
         }
         if (unexamined == entry) {
-            unexamined = entry.next;
+            unexamined = entry.next();
         }
         size--;
-        sizeBytes -= entry.message.sizeBytes();
-        memoryBytes -= entry.message.memoryBytes();
-        if (entry.previous == null) {
-            oldest = entry.next;
+        sizeBytes -= entry.queuedMessage().sizeBytes();
+        memoryBytes -= entry.queuedMessage().memoryBytes();
+        if (entry.previous() == null) {
+            oldest = entry.next();
         } else {
-            entry.previous.next = entry.next;
+            entry.previous().setNext(entry.next());
         }
-        if (entry.next == null) {
-            latest = entry.previous;
+        if (entry.next() == null) {
+            latest = entry.previous();
         } else {
-            entry.next.previous = entry.previous;
+            entry.next().setPrevious(entry.previous());
         }
-        entry.previous = null;
-        entry.next = null;
+        entry.setPrevious(null);
+        entry.setNext(null);
     }
 }

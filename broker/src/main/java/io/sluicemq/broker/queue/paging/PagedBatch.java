@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public abstract class PagedBatch {
 
-    public final int level;
-    protected final long[] sequences;
-    protected final long[] locations;
+    private final int level;
+    private final long[] sequences;
+    private final long[] locations;
     /** Not known before the read starts, if an index block must be loaded first. */
-    protected int count;
+    private int count;
     /** The journal positions of the messages that must be read. */
-    protected long[] positions = {};
-    protected final List<Message> messages = new ArrayList<>();
+    private long[] positions = {};
+    private final List<Message> messages = new ArrayList<>();
     private final QueueState source;
     private final @Nullable PagedIndex index;
     private final long firstSequence;
@@ -31,11 +31,35 @@ public abstract class PagedBatch {
     protected PagedBatch(QueueState source, int level, long from, int maxMessages, long maxBytes) {
         this.source = source;
         this.level = level;
-        this.index = source.ready.findPaged(level);
+        this.index = source.ready().findPaged(level);
         this.firstSequence = from;
         this.maxBytes = maxBytes;
         this.sequences = new long[Math.clamp(index == null ? 0 : index.size(), 1, maxMessages)];
         this.locations = new long[sequences.length];
+    }
+
+    public final int level() {
+        return level;
+    }
+
+    protected final long[] sequences() {
+        return sequences;
+    }
+
+    protected final long[] locations() {
+        return locations;
+    }
+
+    protected final int count() {
+        return count;
+    }
+
+    protected final long[] positions() {
+        return positions;
+    }
+
+    protected final List<Message> messages() {
+        return messages;
     }
 
     /** Reports how many messages were read; {@code failure} is why the next was not, or null. */
@@ -50,7 +74,7 @@ public abstract class PagedBatch {
 
     /** Starts the read. A batch that needs no read completes in a later task. */
     public final void start() {
-        if (index == null || index != source.ready.findPaged(level)) {
+        if (index == null || index != source.ready().findPaged(level)) {
             source.loop().execute(() -> onComplete(0, null)); // purged
         } else if (index.isStoredFrom(firstSequence)) {
             index.load(firstSequence, loaded -> {
@@ -92,7 +116,7 @@ public abstract class PagedBatch {
         if (toRead == 0) {
             source.loop().execute(() -> callback.onComplete(0, null));
         } else {
-            source.journal.read(positions, toRead, entries.bytesToRead(sequences[0], range.last()), callback);
+            source.journal().read(positions, toRead, entries.bytesToRead(sequences[0], range.last()), callback);
         }
     }
 }

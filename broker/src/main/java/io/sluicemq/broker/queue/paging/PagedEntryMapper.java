@@ -22,8 +22,8 @@ public final class PagedEntryMapper {
     /** Makes a paged-in message resident. */
     void onPagedIn(Message message, long sequence, long location, int share, long expiresAtMillis) {
         QueueEntry entry = toEntry(message, sequence, location, share, expiresAtMillis);
-        queue.ready.append(entry);
-        queue.groups.onAdded(entry);
+        queue.ready().append(entry);
+        queue.groups().onAdded(entry);
         if (expiresAtMillis != QueueEntry.NEVER) {
             queue.onExpiringPagedIn(entry);
         }
@@ -33,46 +33,45 @@ public final class PagedEntryMapper {
     public QueueEntry toEntry(Message message, long sequence, long location, int share, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
         if (location >= 0) {
-            entry.position = location;
-            entry.share = share;
+            entry.setRecord(location, share);
         }
-        entry.waited = true;
-        queue.journaled.onPagedIn(entry, location);
-        queue.undeliverable.onPagedIn(entry, location);
+        entry.setWaited(true);
+        queue.journaled().onPagedIn(entry, location);
+        queue.undeliverable().onPagedIn(entry, location);
         return entry;
     }
 
     /** Like {@link #toEntry}, for a message that stays paged. */
     public QueueEntry probe(Message message, long sequence, long location, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
-        entry.waited = true;
-        queue.journaled.copyDeliveryState(entry, location);
-        entry.refusedBy = queue.undeliverable.of(location);
+        entry.setWaited(true);
+        queue.journaled().copyDeliveryState(entry, location);
+        entry.setRefusedBy(queue.undeliverable().of(location));
         return entry;
     }
 
     void onPagedOut(QueueEntry entry, long location) {
-        queue.groups.onRemoved(entry);
+        queue.groups().onRemoved(entry);
         saveState(entry, location);
     }
 
     /** Saves the state of an entry that was added to the paged index. */
     void saveState(QueueEntry entry, long location) {
-        queue.journaled.onPagedOut(entry, location);
-        queue.undeliverable.onPagedOut(entry, location);
+        queue.journaled().onPagedOut(entry, location);
+        queue.undeliverable().onPagedOut(entry, location);
         entry.markRemoved();
-        queue.expiryIndex.onRemoved(entry);
+        queue.expiryIndex().onRemoved(entry);
     }
 
     void onPinnedPagedOut(long pinnedKey, long location) {
-        queue.journaled.onPinnedPagedOut(pinnedKey, location);
-        queue.undeliverable.onMoved(pinnedKey, PagedIndex.position(location));
+        queue.journaled().onPinnedPagedOut(pinnedKey, location);
+        queue.undeliverable().onMoved(pinnedKey, PagedIndex.position(location));
     }
 
     /** Discards the state of a paged message that was dropped or expired. */
     void onRemoved(long position, int bodyBytes, long expiresAtMillis) {
-        queue.journaled.onRemoved(position);
-        queue.undeliverable.onPagedRemoved(position);
-        queue.pending.onRemoved(bodyBytes, expiresAtMillis);
+        queue.journaled().onRemoved(position);
+        queue.undeliverable().onPagedRemoved(position);
+        queue.pending().onRemoved(bodyBytes, expiresAtMillis);
     }
 }

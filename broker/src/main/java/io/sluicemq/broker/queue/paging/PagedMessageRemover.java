@@ -51,14 +51,15 @@ public final class PagedMessageRemover {
     /** Removes any paged message. */
     public void drop(int level, long sequence, RemovalReason reason) {
         List<QueueEntry> removed = new ArrayList<>(1);
-        queue.ready.paged(level).remove(sequence, (location, share, headerBytes, bodyBytes, expires, pinned) -> removed
-                .add(take(level, sequence, location, share, headerBytes, bodyBytes, expires, pinned)));
+        queue.ready().paged(level).remove(sequence,
+                (location, share, headerBytes, bodyBytes, expires, pinned) -> removed
+                        .add(take(level, sequence, location, share, headerBytes, bodyBytes, expires, pinned)));
         remove(removed, reason);
     }
 
     /** Removes the paged head of a level. It must not be being read. */
     public void dropFirst(int level, RemovalReason reason) {
-        PagedIndex index = queue.ready.paged(level);
+        PagedIndex index = queue.ready().paged(level);
         QueueEntry entry = take(level, index.firstSequence(), index.firstLocation(), index.firstShare(),
                 index.firstHeaderBytes(), index.firstBodyBytes(), index.firstExpiresAt(), index.firstMessage());
         index.removeFirst();
@@ -74,33 +75,31 @@ public final class PagedMessageRemover {
                 : Message.placeholder(level + queue.options().priorityOffset(), headerBytes, bodyBytes)
                         .charge(charges.take(key));
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
-        entry.position = location;
-        entry.share = share;
-        queue.ready.addPagedCount(-1);
+        entry.setRecord(location, share);
+        queue.ready().addPagedCount(-1);
         pager.mapper().onRemoved(key, bodyBytes, expiresAtMillis);
         return entry;
     }
 
     private void remove(List<QueueEntry> entries, RemovalReason reason) {
         for (QueueEntry entry : entries) {
-            if (!entry.message.hasContent()) {
-                queue.memory.adjust(Message.OVERHEAD_BYTES); // the removal releases the placeholder
+            if (!entry.queuedMessage().hasContent()) {
+                queue.memory().adjust(Message.OVERHEAD_BYTES); // the removal releases the placeholder
             }
-            queue.dequeue.remove(entry, reason, false, null);
+            queue.dequeue().remove(entry, reason, false, null);
         }
         pager.updateMemoryUsage();
     }
 
     /** Returns the earliest expiry in epoch milliseconds; {@link Long#MAX_VALUE} if none or expiry is suspended. */
     public long nextExpiry() {
-        if ((pass != null && pass.loading) || queue.observers().isBehind()
-                || queue.dequeue.deadLetterBacklog().size() > 0
-                || queue.deadLetters.hasBlockedDeadLetters()) {
+        if ((pass != null && pass.loading) || queue.observers().isBehind() || queue.dequeue().deadLetterBacklog().size() > 0
+                || queue.deadLetters().hasBlockedDeadLetters()) {
             return QueueEntry.NEVER;
         }
         long soonest = QueueEntry.NEVER;
-        for (int level = 0; level < queue.ready.levels(); level++) {
-            PagedIndex index = queue.ready.findPaged(level);
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            PagedIndex index = queue.ready().findPaged(level);
             if (index != null && !index.isEmpty() && !pager.isLoading(level)) {
                 soonest = Math.min(soonest, index.minExpiresAt());
             }
@@ -111,15 +110,15 @@ public final class PagedMessageRemover {
     /** Dead-letters or drops one batch of expired messages. */
     public void expireDue(long nowMillis, boolean deadLetters) {
         if ((pass != null && pass.loading) || queue.observers().isBehind() || nowMillis < pausedUntilMillis
-                || queue.dequeue.deadLetterBacklog().size() > 0
-                || deadLetters && queue.deadLetters.hasBlockedDeadLetters()) {
+                || queue.dequeue().deadLetterBacklog().size() > 0
+                || deadLetters && queue.deadLetters().hasBlockedDeadLetters()) {
             return; // the timer is set again afterwards
         }
         List<QueueEntry> due = new ArrayList<>();
         long dueMillis = pass == null ? nowMillis : Math.min(nowMillis, pass.startMillis); // a retention may have grown
         PagedIndex toLoad = null;
-        for (int level = 0; level < queue.ready.levels() && due.size() < EXPIRY_BATCH; level++) {
-            PagedIndex index = queue.ready.findPaged(level);
+        for (int level = 0; level < queue.ready().levels() && due.size() < EXPIRY_BATCH; level++) {
+            PagedIndex index = queue.ready().findPaged(level);
             if (index == null || pager.isLoading(level)) {
                 continue;
             }

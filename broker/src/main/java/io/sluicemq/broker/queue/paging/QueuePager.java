@@ -78,7 +78,7 @@ public final class QueuePager {
 
     public QueuePager(QueueState queue) {
         this.queue = queue;
-        this.ready = queue.ready;
+        this.ready = queue.ready();
         this.unackedPager = new UnackedMessagePager(queue);
         this.mapper = new PagedEntryMapper(queue);
         this.charges = new PagedMessageCharges(queue.loop());
@@ -139,42 +139,42 @@ public final class QueuePager {
     /** Returns the lower of the queue's own limit and its part of its topic's. */
     private long maxBytes() {
         long part = topics.isLimited() ? topics.maxBytes(residentBytes()) : NONE;
-        return part == NONE ? maxBytes : SlowConsumerSettings.lower(maxBytes, part + queue.unacked.sizeBytes());
+        return part == NONE ? maxBytes : SlowConsumerSettings.lower(maxBytes, part + queue.unacked().sizeBytes());
     }
 
     private long maxMessages() {
         long part = topics.isLimited() ? topics.maxMessages(resident()) : NONE;
-        return part == NONE ? maxMessages : SlowConsumerSettings.lower(maxMessages, part + queue.unacked.size());
+        return part == NONE ? maxMessages : SlowConsumerSettings.lower(maxMessages, part + queue.unacked().size());
     }
 
     /** Returns the unused part of the per-queue limit; negative if exceeded. */
     private long freeBytes() {
         long max = maxBytes();
-        return max == NONE ? Long.MAX_VALUE : max - residentBytes() - queue.unacked.sizeBytes();
+        return max == NONE ? Long.MAX_VALUE : max - residentBytes() - queue.unacked().sizeBytes();
     }
 
     private long freeMessages() {
         long max = maxMessages();
-        return max == NONE ? Long.MAX_VALUE : max - resident() - queue.unacked.size();
+        return max == NONE ? Long.MAX_VALUE : max - resident() - queue.unacked().size();
     }
 
     private boolean exceeds(int messages, long bytes) {
         return freeMessages() < messages
                 || freeBytes() < bytes
-                || queue.memory.isLow() && residentBytes() + bytes > queue.memory.maxResidentBytesWhenLow();
+                || queue.memory().isLow() && residentBytes() + bytes > queue.memory().maxResidentBytesWhenLow();
     }
 
     /** Returns how many messages of the highest level stay resident so that consumers can proceed. */
     private int minResident() {
-        boolean low = queue.memory.isLow();
-        if (low && ready.residentBytes() > queue.memory.maxResidentBytes()) {
+        boolean low = queue.memory().isLow();
+        if (low && ready.residentBytes() > queue.memory().maxResidentBytes()) {
             return canDeliverHead() ? 1 : 0;
         }
-        return queue.consumers.hasUnfiltered() || queue.needsHead() || isLimited() && !low ? 1 : 0;
+        return queue.consumers().hasUnfiltered() || queue.needsHead() || isLimited() && !low ? 1 : 0;
     }
 
     private boolean canDeliverHead() {
-        return queue.needsHead() || queue.consumers.canTakeHead();
+        return queue.needsHead() || queue.consumers().canTakeHead();
     }
 
     public boolean needsPageOut() {
@@ -183,17 +183,17 @@ public final class QueuePager {
 
     /** Messages that found no journal capacity on arrival must not stay in memory until they cause an alarm. */
     private boolean hasExcessPinned() {
-        return pinned > 0 && (exceeds(0, 0) || queue.memory.isTight() && exceedsShare());
+        return pinned > 0 && (exceeds(0, 0) || queue.memory().isTight() && exceedsShare());
     }
 
     private boolean exceedsShare() {
-        return resident() > MAX_RESIDENT || residentBytes() > queue.memory.maxResidentBytes();
+        return resident() > MAX_RESIDENT || residentBytes() > queue.memory().maxResidentBytes();
     }
 
     /** Requests an asynchronous page-out if too much is resident. */
     public void trim() {
         if (needsPageOut()) {
-            queue.journal.requestPageOut();
+            queue.journal().requestPageOut();
         }
     }
 
@@ -218,10 +218,10 @@ public final class QueuePager {
         long location = position;
         int bytes = share;
         if (!durable && full) {
-            long written = queue.journal.writeTransient(message);
+            long written = queue.journal().writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
-                bytes = queue.journal.lastRecordBytes();
+                bytes = queue.journal().lastRecordBytes();
             }
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
@@ -234,11 +234,11 @@ public final class QueuePager {
                 inMemory ? message : null);
         ready.addPagedCount(1);
         if (inMemory) {
-            queue.memory.retain(message);
+            queue.memory().retain(message);
         } else {
             topics.onPagedOut();
             charges.put(PagedIndex.position(location), message.charge());
-            queue.memory.releaseUnretained(message);
+            queue.memory().releaseUnretained(message);
             queue.counters().addPagedOut(message.memoryBytes());
         }
         updateMemoryUsage();
@@ -252,18 +252,19 @@ public final class QueuePager {
         // The topic already counts the new message. If the queue then exceeds its own limit, it is trimmed.
         boolean counted = topics.isLimited() && Charges.find(message.charge(), ResidentUsage.Charge.class) != null;
         return (counted ? exceeds(0, 0) : exceeds(1, message.memoryBytes()))
-                || (durable || queue.memory.isTight()) && exceedsShare();
+                || (durable || queue.memory().isTight()) && exceedsShare();
     }
 
     /** Appends a scheduled message that is in the journal and now due. */
     public void appendScheduled(ScheduledMessage entry) {
-        ready.openPaged(entry.level).append(
-                ready.takeSequence(entry.level), entry.location, entry.share, entry.headerBytes, entry.bodyBytes,
-                entry.expiresAtMillis, null);
+        ready.openPaged(entry.level()).append(
+                ready.takeSequence(entry.level()), entry.location(), entry.share(), entry.headerBytes(),
+                entry.bodyBytes(),
+                entry.expiresAtMillis(), null);
         ready.addPagedCount(1);
-        charges.put(PagedIndex.position(entry.location), entry.charge);
-        topics.addToRing(entry.charge, entry.level, ready.nextSequence(entry.level) - 1, 0, false);
-        queue.onReady(entry.level, ready.nextSequence(entry.level) - 1);
+        charges.put(PagedIndex.position(entry.location()), entry.charge());
+        topics.addToRing(entry.charge(), entry.level(), ready.nextSequence(entry.level()) - 1, 0, false);
+        queue.onReady(entry.level(), ready.nextSequence(entry.level()) - 1);
         updateMemoryUsage();
     }
 
@@ -280,7 +281,7 @@ public final class QueuePager {
 
     public void restore(int level, PagedIndex index, List<IndexBlock> blocks) {
         if (!blocks.isEmpty()) {
-            index.openStored(queue.journal.indexBlocks(), this::updateMemoryUsage).restore(blocks);
+            index.openStored(queue.journal().indexBlocks(), this::updateMemoryUsage).restore(blocks);
         }
         ready.restorePaged(level, index);
         ready.addPagedCount(index.size());
@@ -312,10 +313,10 @@ public final class QueuePager {
             if (entry == null) {
                 return;
             }
-            long location = entry.position;
-            int share = entry.share;
+            long location = entry.position();
+            int share = entry.share();
             if (!entry.hasRecord()) {
-                long position = queue.journal.writeTransient(entry.message);
+                long position = queue.journal().writeTransient(entry.queuedMessage());
                 if (position == QueueJournal.JOURNAL_FULL) {
                     budget.onJournalFull();
                 }
@@ -323,25 +324,26 @@ public final class QueuePager {
                     return;
                 }
                 location = position + PagedIndex.TRANSIENT;
-                share = queue.journal.lastRecordBytes();
+                share = queue.journal().lastRecordBytes();
             }
             budget.spend(entry.hasRecord() ? 0 : share);
             topics.onPagedOut();
             moveToIndex(level, entry, location, share);
-            queue.memory.release(entry.message);
+            queue.memory().release(entry.queuedMessage());
         }
     }
 
     /** Moves a level's last resident entry to the head of its paged index, without releasing its memory. */
     private void moveToIndex(int level, QueueEntry entry, long location, int share) {
-        Message message = entry.message;
+        Message message = entry.queuedMessage();
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         ready.remove(entry);
         ready.openPaged(level).prepend(
-                entry.sequence, location, share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
+                entry.sequence(), location, share, message.headerBytes(), message.bodyBytes(),
+                entry.steadyExpiryMillis(),
                 inMemory ? message : null);
         ready.addPagedCount(1);
-        mapper.onPagedOut(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
+        mapper.onPagedOut(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence()) : location);
         if (!inMemory) {
             queue.counters().addPagedOut(message.memoryBytes());
             charges.put(PagedIndex.position(location), message.charge());
@@ -363,15 +365,15 @@ public final class QueuePager {
             if (budget.isExhausted() || !hasExcessPinned()) {
                 return STOP;
             }
-            long position = queue.journal.writeTransient(message);
+            long position = queue.journal().writeTransient(message);
             if (position >= 0) {
-                budget.spend(queue.journal.lastRecordBytes());
+                budget.spend(queue.journal().lastRecordBytes());
                 queue.counters().addPagedOut(message.memoryBytes());
                 pinned--;
                 pinnedBytes -= message.memoryBytes();
                 charges.put(position, message.charge());
                 mapper.onPinnedPagedOut(PagedIndex.pinnedKey(level, sequence), position + PagedIndex.TRANSIENT);
-                queue.memory.release(message);
+                queue.memory().release(message);
             } else if (position == QueueJournal.JOURNAL_FULL) {
                 budget.onJournalFull();
             }
@@ -380,7 +382,7 @@ public final class QueuePager {
 
         @Override
         public int share() {
-            return queue.journal.lastRecordBytes();
+            return queue.journal().lastRecordBytes();
         }
     }
 
@@ -393,7 +395,7 @@ public final class QueuePager {
             PagedIndex index = ready.findPaged(level);
             if (index != null) {
                 if (storesIndex && index.needsTrim()) {
-                    index.trim(queue.journal.indexBlocks(), this::updateMemoryUsage);
+                    index.trim(queue.journal().indexBlocks(), this::updateMemoryUsage);
                 }
                 bytes += index.indexBytes();
                 anyPaged |= index.size() > 0;
@@ -402,12 +404,12 @@ public final class QueuePager {
             }
         }
         if (anyPaged) {
-            bytes += queue.journaled.deliveryCountBytes() + queue.undeliverable.pagedBytes();
+            bytes += queue.journaled().deliveryCountBytes() + queue.undeliverable().pagedBytes();
         }
         if (bytes != indexBytes) {
             long delta = bytes - indexBytes;
             indexBytes = bytes;
-            queue.memory.adjust(delta);
+            queue.memory().adjust(delta);
         }
     }
 
@@ -439,20 +441,20 @@ public final class QueuePager {
             return !deliverable && canDeliverHead(); // it must not wait in memory for a consumer
         }
         int resident = ready.resident(level);
-        if (queue.memory.isLow() || freeBytes() <= 0 || freeMessages() <= 0) {
+        if (queue.memory().isLow() || freeBytes() <= 0 || freeMessages() <= 0) {
             return !deliverable;
         }
         return !deliverable
                 // Otherwise messages read ahead would be paged out again at once.
-                || !queue.memory.isTight()
+                || !queue.memory().isTight()
                         && resident < READ_AHEAD_THRESHOLD
-                        && ready.residentBytes() <= queue.memory.maxResidentBytes()
+                        && ready.residentBytes() <= queue.memory().maxResidentBytes()
                         && freeBytes() >= Math.max(maxBytes() / MIN_FREE_DIVISOR, firstBytes(level))
                         && freeMessages() >= maxMessages() / MIN_FREE_DIVISOR;
     }
 
     private boolean isOversized(int level) {
-        return firstBytes(level) > queue.memory.maxResidentBytes();
+        return firstBytes(level) > queue.memory().maxResidentBytes();
     }
 
     /** Returns whether the head of the queue is paged out, and so large that it is read only for a waiting consumer. */
@@ -473,10 +475,10 @@ public final class QueuePager {
         if (loading >= 0 || backingOff) {
             return;
         }
-        boolean low = queue.memory.isLow();
+        boolean low = queue.memory().isLow();
         long max = low
-                ? Math.min(MIN_BATCH_BYTES, queue.memory.maxResidentBytesWhenLow())
-                : Math.max(MIN_BATCH_BYTES, Math.min(BATCH_BYTES, queue.memory.maxResidentBytes() / 2));
+                ? Math.min(MIN_BATCH_BYTES, queue.memory().maxResidentBytesWhenLow())
+                : Math.max(MIN_BATCH_BYTES, Math.min(BATCH_BYTES, queue.memory().maxResidentBytes() / 2));
         PageInCallback batch = new PageInCallback(
                 level, Math.clamp(freeMessages(), 1, BATCH), Math.min(max, Math.max(0, freeBytes())));
         loading = level;
@@ -513,17 +515,17 @@ public final class QueuePager {
         /** Ignores the failure if the message has since been removed, or moved by compaction. */
         private void onFailed(int failed, IOException failure) {
             int index = 0;
-            for (int read = 0; index < count; index++) {
-                if (locations[index] != PagedIndex.IN_MEMORY && read++ == failed) {
+            for (int read = 0; index < count(); index++) {
+                if (locations()[index] != PagedIndex.IN_MEMORY && read++ == failed) {
                     break;
                 }
             }
-            PagedIndex backlog = ready.findPaged(level);
-            if (index < count
+            PagedIndex backlog = ready.findPaged(level());
+            if (index < count()
                     && backlog != null
-                    && backlog.contains(sequences[index])
-                    && PagedIndex.position(backlog.location(sequences[index])) == positions[failed]) {
-                onReadFailed(level, sequences[index], failure);
+                    && backlog.contains(sequences()[index])
+                    && PagedIndex.position(backlog.location(sequences()[index])) == positions()[failed]) {
+                onReadFailed(level(), sequences()[index], failure);
             }
         }
 
@@ -532,19 +534,19 @@ public final class QueuePager {
             if (startGeneration != generation) {
                 return; // purged meanwhile
             }
-            PagedIndex index = ready.paged(level);
+            PagedIndex index = ready.paged(level());
             int next = 0;
-            for (int i = 0; i < count; i++) {
-                boolean wasRead = locations[i] != PagedIndex.IN_MEMORY;
-                if (wasRead && next == messages.size()) {
+            for (int i = 0; i < count(); i++) {
+                boolean wasRead = locations()[i] != PagedIndex.IN_MEMORY;
+                if (wasRead && next == messages().size()) {
                     break;
                 }
-                Message decoded = wasRead ? messages.get(next++) : null;
+                Message decoded = wasRead ? messages().get(next++) : null;
                 long first = index.firstFrom(Long.MIN_VALUE);
-                if (first > sequences[i]) {
+                if (first > sequences()[i]) {
                     continue; // taken by a filtering consumer
                 }
-                if (first < sequences[i] || index.isHeadStored()) {
+                if (first < sequences()[i] || index.isHeadStored()) {
                     break; // an earlier message was requeued
                 }
                 long location = index.firstLocation();
@@ -557,11 +559,11 @@ public final class QueuePager {
                     message = decoded;
                     message.charge(charges.take(PagedIndex.position(location)));
                     topics.onPagedIn(message);
-                    queue.memory.retain(message);
-                    queue.dequeue.correctSize(message,
+                    queue.memory().retain(message);
+                    queue.dequeue().correctSize(message,
                             sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes()));
                 }
-                long known = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, first) : location;
+                long known = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level(), first) : location;
                 mapper.onPagedIn(message, first, known, index.firstShare(), index.firstExpiresAt());
                 index.removeFirst();
                 ready.addPagedCount(-1);
@@ -590,11 +592,11 @@ public final class QueuePager {
             }
             requireNonNull(read).charge(charges.take(PagedIndex.position(location)));
             if (read.hasContent()) {
-                queue.memory.retain(read);
+                queue.memory().retain(read);
             } else {
-                queue.memory.adjust(Message.OVERHEAD_BYTES);
+                queue.memory().adjust(Message.OVERHEAD_BYTES);
             }
-            queue.dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
+            queue.dequeue().correctSize(read, sizeBytes(headerBytes, bodyBytes));
             extracted.add(mapper.toEntry(read, sequence, location, share, expiresAtMillis));
         });
         ready.addPagedCount(-1);
@@ -609,10 +611,10 @@ public final class QueuePager {
     private List<Message> pageOutAfter(int level, QueueEntry entry) {
         List<Message> pagedOut = new ArrayList<>();
         QueueEntry last = ready.last(level);
-        while (last != null && last.sequence > entry.sequence) {
-            moveToIndex(level, last, last.position, last.hasRecord() ? last.share : 0);
+        while (last != null && last.sequence() > entry.sequence()) {
+            moveToIndex(level, last, last.position(), last.hasRecord() ? last.share() : 0);
             if (last.hasRecord()) {
-                pagedOut.add(last.message);
+                pagedOut.add(last.queuedMessage());
             }
             last = ready.last(level);
         }
@@ -623,27 +625,28 @@ public final class QueuePager {
     public void requeue(QueueEntry entry) {
         int level = ready.level(entry);
         List<Message> pagedOut = pageOutAfter(level, entry);
-        Message message = entry.message;
-        long location = entry.position;
-        int share = entry.share;
+        Message message = entry.queuedMessage();
+        long location = entry.position();
+        int share = entry.share();
         if (location == QueueEntry.NOT_JOURNALED) {
-            long written = queue.journal.writeTransient(message);
+            long written = queue.journal().writeTransient(message);
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
-            share = written < 0 ? 0 : queue.journal.lastRecordBytes();
+            share = written < 0 ? 0 : queue.journal().lastRecordBytes();
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         ready.openPaged(level).insert(
-                entry.sequence, location, share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
+                entry.sequence(), location, share, message.headerBytes(), message.bodyBytes(),
+                entry.steadyExpiryMillis(),
                 inMemory ? message : null);
         ready.addPagedCount(1);
-        mapper.saveState(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
+        mapper.saveState(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence()) : location);
         if (!inMemory) {
             charges.put(PagedIndex.position(location), message.charge());
             pagedOut.add(message);
         }
         updateMemoryUsage();
         // Last, because freed memory may resume producers, which re-enter the queue.
-        pagedOut.forEach(queue.dequeue::releaseMemory);
+        pagedOut.forEach(queue.dequeue()::releaseMemory);
     }
 
     /** Returns whether a page-in is in flight or would start on demand. */
@@ -658,14 +661,14 @@ public final class QueuePager {
 
     /** Returns the byte limit of one read for filtering consumers. */
     public long scanBytes() {
-        return queue.memory.isLow() || freeBytes() <= 0
-                ? Math.min(MIN_BATCH_BYTES, queue.memory.maxResidentBytesWhenLow())
-                : Math.clamp(queue.memory.maxResidentBytes() / 2, MIN_BATCH_BYTES, BATCH_BYTES);
+        return queue.memory().isLow() || freeBytes() <= 0
+                ? Math.min(MIN_BATCH_BYTES, queue.memory().maxResidentBytesWhenLow())
+                : Math.clamp(queue.memory().maxResidentBytes() / 2, MIN_BATCH_BYTES, BATCH_BYTES);
     }
 
     /** Handles a read failure that compaction does not explain: removes a corrupt message, otherwise backs off. */
     public void onReadFailed(int level, long sequence, IOException failure) {
-        if (!queue.journal.quarantine(failure)) {
+        if (!queue.journal().quarantine(failure)) {
             backOff();
             return;
         }
@@ -711,7 +714,7 @@ public final class QueuePager {
     /** Drops all paged messages and returns their number. */
     public int discard(boolean queueDeleted) {
         int count = 0;
-        charges.releaseAll(queue.journal);
+        charges.releaseAll(queue.journal());
         topics.follow(null);
         generation++;
         loading = -1;
@@ -720,7 +723,7 @@ public final class QueuePager {
             if (index != null && !index.isEmpty()) {
                 count += index.size();
                 ready.addPagedCount(-index.size());
-                queue.journal.discard(index, queueDeleted);
+                queue.journal().discard(index, queueDeleted);
             }
         }
         updateMemoryUsage();

@@ -34,7 +34,7 @@ public final class TopicLimits {
 
     /** Call before a new message is added to the ready ones. */
     public void onAppending(Message message, int level) {
-        if (topic != null && queue.ready.size() == 0) {
+        if (topic != null && queue.ready().size() == 0) {
             behind = false;
             follow(message.charge() == null ? null : topic);
         }
@@ -43,7 +43,7 @@ public final class TopicLimits {
                 resident.count();
                 follow(resident.account());
             }
-            addToRing(message.charge(), level, queue.ready.nextSequence(level), 0, false);
+            addToRing(message.charge(), level, queue.ready().nextSequence(level), 0, false);
         }
     }
 
@@ -113,6 +113,6 @@ public final class TopicLimits {
         }
         long share = account.resident().shareOf(limit);
         long free = Math.max(0, limit - used + own);
-        return Math.max(behind ? Math.min(share, free) : free, queue.consumers.isEmpty() ? 0 : share);
+        return Math.max(behind ? Math.min(share, free) : free, queue.consumers().isEmpty() ? 0 : share);
     }
 }

@@ -32,16 +32,16 @@ final class UnackedMessagePager {
 
     private boolean exceedsShare() {
         if (queue.isRemoved()) {
-            return queue.unacked.pageableBytes() > 0;
+            return queue.unacked().pageableBytes() > 0;
         }
-        QueueMemoryAccounting memory = queue.memory;
+        QueueMemoryAccounting memory = queue.memory();
         long share = memory.isLow() ? memory.maxResidentBytesWhenLow() / 2 : memory.maxResidentBytes();
-        return queue.unacked.pageableBytes() > share;
+        return queue.unacked().pageableBytes() > share;
     }
 
     /** Starts an asynchronous pass if too much is in memory. */
     void trim() {
-        if ((queue.memory.isTight() || queue.isRemoved()) && exceedsShare()) {
+        if ((queue.memory().isTight() || queue.isRemoved()) && exceedsShare()) {
             requested = true;
             if (!running) {
                 running = true;
@@ -52,16 +52,16 @@ final class UnackedMessagePager {
 
     private void startPass() {
         requested = false;
-        continuePass(queue.unacked.deferredCount());
+        continuePass(queue.unacked().deferredCount());
     }
 
     private void continuePass(int deferred) {
         PageOutBudget budget = new PageOutBudget();
         int retries = deferred;
         while (!budget.isExhausted() && exceedsShare()) {
-            boolean retry = retries > 0 && queue.unacked.deferredCount() > 0;
+            boolean retry = retries > 0 && queue.unacked().deferredCount() > 0;
             retries = retry ? retries - 1 : 0;
-            QueueEntry entry = retry ? queue.unacked.nextDeferred() : queue.unacked.nextUnexamined();
+            QueueEntry entry = retry ? queue.unacked().nextDeferred() : queue.unacked().nextUnexamined();
             if (entry == null) {
                 break;
             }
@@ -83,28 +83,27 @@ final class UnackedMessagePager {
         // The messages of a deleted queue are never read again.
         boolean needsRecord = !entry.hasRecord() && !queue.isRemoved();
         if (!entry.isSent() || needsRecord && !write(entry)) {
-            queue.unacked.defer(entry);
+            queue.unacked().defer(entry);
             return 0;
         }
-        Message message = entry.message;
-        queue.unacked.dropContent(entry);
+        Message message = entry.queuedMessage();
+        queue.unacked().dropContent(entry);
         queue.counters().addPagedOut(message.memoryBytes());
-        queue.memory.adjust(Message.OVERHEAD_BYTES);
-        queue.memory.release(message);
-        return needsRecord ? entry.share : 0;
+        queue.memory().adjust(Message.OVERHEAD_BYTES);
+        queue.memory().release(message);
+        return needsRecord ? entry.share() : 0;
     }
 
     private boolean write(QueueEntry entry) {
         if (journalFull) {
             return false;
         }
-        long position = queue.journal.writeTransient(entry.message);
+        long position = queue.journal().writeTransient(entry.queuedMessage());
         if (position >= 0) {
-            entry.position = position + PagedIndex.TRANSIENT;
-            entry.share = queue.journal.lastRecordBytes();
+            entry.setRecord(position + PagedIndex.TRANSIENT, queue.journal().lastRecordBytes());
         } else if (position == QueueJournal.JOURNAL_FULL) {
             journalFull = true;
-            queue.journal.whenWritable(this::onJournalWritable);
+            queue.journal().whenWritable(this::onJournalWritable);
         }
         return position >= 0;
     }

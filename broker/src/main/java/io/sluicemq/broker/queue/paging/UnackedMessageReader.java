@@ -32,9 +32,10 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
     }
 
     public void start() {
-        location = entry.position;
+        location = entry.position();
         if (entry.hasRecord()) {
-            queue.journal.read(new long[] {PagedIndex.position(location)}, 1, entry.message.sizeBytes(), this);
+            queue.journal().read(new long[] {PagedIndex.position(location)}, 1, entry.queuedMessage().sizeBytes(),
+                    this);
         } else {
             onComplete(0, null); // the queue was deleted
         }
@@ -47,12 +48,12 @@ public final class UnackedMessageReader implements QueueJournal.MessageReadCallb
 
     @Override
     public void onComplete(int messages, @Nullable IOException failure) {
-        if (message == null && entry.position != location) {
+        if (message == null && entry.position() != location) {
             start(); // moved by compaction
             return;
         }
         // After a failure the caller requeues the message, and its page-in reports the error.
-        OutputHold hold = message == null ? OutputHold.NONE : queue.memory.holdOutput(null, message, false);
+        OutputHold hold = message == null ? OutputHold.NONE : queue.memory().holdOutput(null, message, false);
         queue.loop().send(caller, () -> {
             callback.accept(message);
             caller.send(queue.loop(), hold::release);

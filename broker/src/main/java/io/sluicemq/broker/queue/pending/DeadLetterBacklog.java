@@ -70,14 +70,14 @@ public final class DeadLetterBacklog {
 
     /** Returns the number of dead letters that are blocked by a full address, or wait behind one that is. */
     int blockedCount() {
-        int blocked = queue.deadLetters.blockedDeadLetters();
+        int blocked = queue.deadLetters().blockedDeadLetters();
         return blocked == 0 ? 0 : blocked + waiting.size();
     }
 
     /** Returns the dead letters that a full address blocks, and those that wait behind them, in order. */
     public List<WaitingDeadLetter> all() {
         List<WaitingDeadLetter> all = new ArrayList<>();
-        queue.deadLetters.blockedMessages().forEach(message -> all.add(new WaitingDeadLetter(
+        queue.deadLetters().blockedMessages().forEach(message -> all.add(new WaitingDeadLetter(
                 message, PagedIndex.IN_MEMORY, 0, message.sizeBytes(), null, DeadLetterEvent.Reason.EXPIRED,
                 RejectionDetails.NONE,
                 null)));
@@ -86,7 +86,7 @@ public final class DeadLetterBacklog {
     }
 
     private long freeBytes() {
-        return queue.memory.maxResidentBytes() - queue.deadLetters.blockedDeadLetterBytes();
+        return queue.memory().maxResidentBytes() - queue.deadLetters().blockedDeadLetterBytes();
     }
 
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
@@ -94,7 +94,7 @@ public final class DeadLetterBacklog {
             Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int share,
             @Nullable Completion completion) {
         if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
-            queue.deadLetters.deadLetter(
+            queue.deadLetters().deadLetter(
                     message, reason, rejection, releaseIfTransient(location, share), share, completion);
             return;
         }
@@ -102,12 +102,12 @@ public final class DeadLetterBacklog {
         long stored = location;
         int storedShare = share;
         if (!resident && location == PagedIndex.IN_MEMORY) {
-            long position = queue.journal.writeTransientNow(message);
+            long position = queue.journal().writeTransientNow(message);
             resident = position < 0;
             if (!resident) {
                 stored = position + PagedIndex.TRANSIENT;
-                storedShare = queue.journal.lastRecordBytes();
-                queue.journaled.addDeadLetter(DeadLetterMark.of(reason, rejection.description()), 0, stored,
+                storedShare = queue.journal().lastRecordBytes();
+                queue.journaled().addDeadLetter(DeadLetterMark.of(reason, rejection.description()), 0, stored,
                         storedShare,
                         message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
             }
@@ -121,7 +121,7 @@ public final class DeadLetterBacklog {
 
     /** Annotations cannot be paged out, so those beyond the queue's share of memory are dropped. */
     private RejectionDetails retain(RejectionDetails rejection) {
-        if (rejection.annotationBytes() > 0 && annotationBytes > queue.memory.maxResidentBytes()) {
+        if (rejection.annotationBytes() > 0 && annotationBytes > queue.memory().maxResidentBytes()) {
             queue.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
             return RejectionDetails.of(rejection.description());
         }
@@ -137,7 +137,7 @@ public final class DeadLetterBacklog {
 
     private void addMemory(long delta) {
         memoryBytes += delta;
-        queue.memory.adjust(delta);
+        queue.memory().adjust(delta);
     }
 
     /** Continues asynchronously if the sink can take more dead letters. */
@@ -154,10 +154,11 @@ public final class DeadLetterBacklog {
         for (RecoveredMessages.RecoveredDeadLetter each : recovered) {
             ScheduledMessage entry = each.entry();
             queue.account().addUnreserved(entry.sizeBytes(), 1);
-            queue.journaled.addDeadLetter(each.mark(), entry.level, entry.location, entry.share, entry.headerBytes,
-                    entry.bodyBytes, entry.expiresAtMillis);
-            queue.journaled.markDeadLetter(entry.location, (position, alreadyRecorded) -> {});
-            append(new WaitingDeadLetter(null, entry.location, entry.share, entry.sizeBytes(), entry.charge,
+            queue.journaled().addDeadLetter(each.mark(), entry.level(), entry.location(), entry.share(),
+                    entry.headerBytes(),
+                    entry.bodyBytes(), entry.expiresAtMillis());
+            queue.journaled().markDeadLetter(entry.location(), (position, alreadyRecorded) -> {});
+            append(new WaitingDeadLetter(null, entry.location(), entry.share(), entry.sizeBytes(), entry.charge(),
                     each.mark().reason(), RejectionDetails.of(each.mark().description()), null));
         }
     }
@@ -168,7 +169,7 @@ public final class DeadLetterBacklog {
     }
 
     public long currentPosition(WaitingDeadLetter deadLetter) {
-        return queue.journaled.deadLetterPosition(PagedIndex.position(deadLetter.location));
+        return queue.journaled().deadLetterPosition(PagedIndex.position(deadLetter.location));
     }
 
     /** Returns the position of the durable record, if there is one. */
@@ -176,7 +177,7 @@ public final class DeadLetterBacklog {
         if (!PagedIndex.isTransient(location)) {
             return location;
         }
-        queue.journal.releaseTransient(queue.journaled.completeDeadLetter(PagedIndex.position(location)), share);
+        queue.journal().releaseTransient(queue.journaled().completeDeadLetter(PagedIndex.position(location)), share);
         return QueueEntry.NOT_JOURNALED;
     }
 
@@ -186,20 +187,20 @@ public final class DeadLetterBacklog {
         long position = releaseIfTransient(first.location, first.share);
         addMemory(-first.memoryBytes());
         annotationBytes -= first.rejection.annotationBytes();
-        queue.dequeue.correctSize(message, first.sizeBytes);
+        queue.dequeue().correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        queue.deadLetters.deadLetter(message, first.reason, first.rejection, position, first.share,
+        queue.deadLetters().deadLetter(message, first.reason, first.rejection, position, first.share,
                 first.completion);
     }
 
     private void dropFirst() {
         WaitingDeadLetter first = waiting.removeFirst();
-        long position = queue.journaled.completeDeadLetter(PagedIndex.position(first.location));
+        long position = queue.journaled().completeDeadLetter(PagedIndex.position(first.location));
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
-        queue.dequeue.removeFromJournal(location, first.share, false, first.completion);
+        queue.dequeue().removeFromJournal(location, first.share, false, first.completion);
         addMemory(-first.memoryBytes());
         annotationBytes -= first.rejection.annotationBytes();
-        queue.dequeue.releaseAccounts(first.sizeBytes, first.charge);
+        queue.dequeue().releaseAccounts(first.sizeBytes, first.charge);
     }
 
     /** Sends the first waiting dead letters after reading those that are paged out. */
@@ -227,7 +228,7 @@ public final class DeadLetterBacklog {
             if (toRead == 0) {
                 onComplete(0, null);
             } else {
-                queue.journal.read(positions, toRead, readBytes, this);
+                queue.journal().read(positions, toRead, readBytes, this);
             }
         }
 
@@ -250,7 +251,7 @@ public final class DeadLetterBacklog {
             // If compaction has moved the record, the read is repeated at once.
             if (failure == null || currentPosition(waiting.getFirst()) != positions[read]) {
                 finish();
-            } else if (queue.journal.quarantine(failure)) {
+            } else if (queue.journal().quarantine(failure)) {
                 dropFirst();
                 finish();
             } else {

@@ -57,7 +57,7 @@ public final class DequeueHandler {
     public void countRemoved(RemovalReason reason, long messages) {
         removals.add(reason, messages);
         queue.counters().addRemoved(reason, messages);
-        queue.rates.countRemoved(messages);
+        queue.rates().countRemoved(messages);
     }
 
     /**
@@ -75,30 +75,30 @@ public final class DequeueHandler {
         if (!entry.isDelivering()) { // a pre-settled entry has yet to reach its consumer
             entry.markRemoved();
         }
-        if (entry.refusedBy != null) {
-            queue.undeliverable.onRemoved(entry);
+        if (entry.refusedBy() != null) {
+            queue.undeliverable().onRemoved(entry);
         }
         if (reason == RemovalReason.ACKNOWLEDGED) {
-            queue.rates.countAcknowledged();
+            queue.rates().countAcknowledged();
         } else if (reason == RemovalReason.EXPIRED && !passesOn) {
-            queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, entry.message, DeadLetterEvent.Reason.EXPIRED);
+            queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, entry.queuedMessage(), DeadLetterEvent.Reason.EXPIRED);
         }
         // A commit takes over the capacity only if the queue had no dead-letter address when it was admitted.
-        if (deadLetterReason(entry, reason) instanceof DeadLetterEvent.Reason cause && !entry.capacityTransferred
+        if (deadLetterReason(entry, reason) instanceof DeadLetterEvent.Reason cause && !entry.capacityTransferred()
                 && deadLetters(cause)) {
-            releaseMemory(entry.message);
+            releaseMemory(entry.queuedMessage());
             deadLetter(entry, cause, completion);
             return;
         }
         queue.counters().addDropped(reason);
-        if (!entry.capacityTransferred) {
-            queue.account().release(queue.loop(), entry.message.sizeBytes(), 1);
+        if (!entry.capacityTransferred()) {
+            queue.account().release(queue.loop(), entry.queuedMessage().sizeBytes(), 1);
         }
-        if (entry.message.charge() != null) {
-            entry.message.charge().onRemoved(queue.loop());
+        if (entry.queuedMessage().charge() != null) {
+            entry.queuedMessage().charge().onRemoved(queue.loop());
         }
-        releaseMemory(entry.message);
-        removeFromJournal(entry.position, entry.share, recorded, completion);
+        releaseMemory(entry.queuedMessage());
+        removeFromJournal(entry.position(), entry.share(), recorded, completion);
     }
 
     /** Returns the reason for the dead-letter history, or null if no setting dead-letters such a removal. */
@@ -118,7 +118,7 @@ public final class DequeueHandler {
     private DeadLetterEvent.@Nullable Reason rejectionReason(QueueEntry entry) {
         if (entry.outcome() == Outcome.POISONED && queue.options().deadLetterExchange() == null) {
             // As in ActiveMQ, also in a queue whose other failures go to the default dead-letter queue.
-            return entry.message.durable() ? DeadLetterEvent.Reason.POISONED : null;
+            return entry.queuedMessage().durable() ? DeadLetterEvent.Reason.POISONED : null;
         }
         return entry.outcome() == Outcome.DEAD_LETTERED && !deadLetters(DeadLetterEvent.Reason.REJECTED)
                 ? DeadLetterEvent.Reason.POISONED
@@ -137,10 +137,9 @@ public final class DequeueHandler {
         if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX
                 && deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
             QueueEntry entry = new QueueEntry(queue, message, 0, QueueEntry.NEVER);
-            entry.position = position;
-            entry.share = share;
+            entry.setRecord(position, share);
             deadLetter(entry, DeadLetterEvent.Reason.MAX_LENGTH, null);
-            queue.memory.releaseUnretained(message);
+            queue.memory().releaseUnretained(message);
         } else {
             releaseRejected(message, position, share, true);
             if (!message.deaths().isEmpty()) { // a dead letter has no producer that could send it again
@@ -160,18 +159,18 @@ public final class DequeueHandler {
         } else if (message.charge() != null) {
             message.charge().onRemoved(queue.loop());
         }
-        queue.memory.releaseUnretained(message);
+        queue.memory().releaseUnretained(message);
         if (position != QueueEntry.NOT_JOURNALED) {
-            queue.journal.recordRemoval(position, share, null);
+            queue.journal().recordRemoval(position, share, null);
         }
     }
 
     /** Releases a retained message, or the placeholder of a paged-out one, from message memory. */
     public void releaseMemory(Message message) {
         if (message.hasContent()) {
-            queue.memory.release(message);
+            queue.memory().release(message);
         } else {
-            queue.memory.adjust(-Message.OVERHEAD_BYTES);
+            queue.memory().adjust(-Message.OVERHEAD_BYTES);
         }
     }
 
@@ -224,39 +223,39 @@ public final class DequeueHandler {
     public void removeFromJournal(long location, int share, boolean recorded, @Nullable Completion completion) {
         boolean isTransient = PagedIndex.isTransient(location);
         if (isTransient) {
-            queue.journal.releaseTransient(PagedIndex.position(location), share);
+            queue.journal().releaseTransient(PagedIndex.position(location), share);
         }
         if (isTransient || location == QueueEntry.NOT_JOURNALED) {
             if (completion != null) {
                 completion.succeed(queue.loop());
             }
         } else if (recorded) {
-            queue.journal.releaseRecord(location, share, completion);
+            queue.journal().releaseRecord(location, share, completion);
         } else {
-            queue.journal.recordRemoval(location, share, completion);
+            queue.journal().recordRemoval(location, share, completion);
         }
     }
 
     /** Takes a resident entry out of the ready messages and {@linkplain #remove removes} it. */
     public void evict(QueueEntry entry, RemovalReason reason) {
-        queue.pending.remove(entry);
+        queue.pending().remove(entry);
         remove(entry, reason, false, null);
-        queue.expiryIndex.onRemoved(entry);
+        queue.expiryIndex().onRemoved(entry);
     }
 
     private void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, @Nullable Completion completion) {
-        Message message = entry.message;
-        queue.journaled.addDeadLetter(
-                DeadLetterMark.of(reason, entry.rejection.description()), queue.ready.level(message.priority()),
-                entry.position,
-                entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis);
+        Message message = entry.queuedMessage();
+        queue.journaled().addDeadLetter(
+                DeadLetterMark.of(reason, entry.rejection().description()), queue.ready().level(message.priority()),
+                entry.position(),
+                entry.share(), message.headerBytes(), message.bodyBytes(), entry.steadyExpiryMillis());
         hasDeadLettered = true;
         queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, message, reason);
         boolean recorded = entry.isCommitted() || queue.options().deadLettersAtLeastOnce(reason);
         deadLetterBacklog.add(
-                message, reason, entry.rejection, entry.position, entry.share, recorded ? null : completion);
+                message, reason, entry.rejection(), entry.position(), entry.share(), recorded ? null : completion);
         if (recorded) {
-            recordDeadLetter(entry.position, completion);
+            recordDeadLetter(entry.position(), completion);
         }
     }
 
@@ -268,11 +267,11 @@ public final class DequeueHandler {
     public void recordDeadLetter(long location, @Nullable Completion completion) {
         boolean durable = location != QueueEntry.NOT_JOURNALED && !PagedIndex.isTransient(location);
         if (durable) {
-            queue.journaled.markDeadLetter(location, queue.journal::recordFailedDelivery);
+            queue.journaled().markDeadLetter(location, queue.journal()::recordFailedDelivery);
         }
         if (completion != null && durable) {
             // At the end of the iteration, so that one record covers a batch of rejections.
-            queue.loop().atIterationEnd(() -> queue.journal.whenDurable(() -> completion.succeed(queue.loop())));
+            queue.loop().atIterationEnd(() -> queue.journal().whenDurable(() -> completion.succeed(queue.loop())));
         } else if (completion != null) {
             completion.succeed(queue.loop());
         }
@@ -284,7 +283,7 @@ public final class DequeueHandler {
         // A target may be missing for long, so at-least-once dead letters may fill the queue's share of memory.
         return blocked >= MAX_BLOCKED_DEAD_LETTERS
                 && (!queue.options().deadLettersAtLeastOnce()
-                        || blocked >= queue.memory.maxResidentBytes() / Message.OVERHEAD_BYTES);
+                        || blocked >= queue.memory().maxResidentBytes() / Message.OVERHEAD_BYTES);
     }
 
     /** Returns whether expiry and overflow must leave messages in the queue until dead letters are unblocked. */

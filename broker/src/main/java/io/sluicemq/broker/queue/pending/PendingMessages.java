@@ -18,7 +18,7 @@ public final class PendingMessages {
 
     PendingMessages(QueueState queue) {
         this.queue = queue;
-        queue.account().gate().setDrainedCondition(() -> queue.ready.size() == 0);
+        queue.account().gate().setDrainedCondition(() -> queue.ready().size() == 0);
     }
 
     public long bodyBytes() {
@@ -36,25 +36,25 @@ public final class PendingMessages {
     }
 
     public void append(QueueEntry entry) {
-        queue.ready.append(entry);
-        queue.groups.onAdded(entry);
+        queue.ready().append(entry);
+        queue.groups().onAdded(entry);
         onAdded(entry);
     }
 
     public void requeue(QueueEntry entry) {
-        queue.ready.requeue(entry);
-        queue.groups.onAdded(entry);
+        queue.ready().requeue(entry);
+        queue.groups().onAdded(entry);
         onAdded(entry);
     }
 
     public void remove(QueueEntry entry) {
-        queue.ready.remove(entry);
-        queue.groups.onRemoved(entry);
+        queue.ready().remove(entry);
+        queue.groups().onRemoved(entry);
         onRemoved(entry);
     }
 
     public void onAdded(QueueEntry entry) {
-        onAdded(entry.message.bodyBytes(), entry.expiresAtMillis);
+        onAdded(entry.queuedMessage().bodyBytes(), entry.steadyExpiryMillis());
     }
 
     /** Counts a resident or paged message that became ready. */
@@ -68,9 +68,9 @@ public final class PendingMessages {
     }
 
     public void onRemoved(QueueEntry entry) {
-        onRemoved(entry.message.bodyBytes(), entry.expiresAtMillis);
-        if (queue.throttle.isActive()) {
-            queue.throttle.onRemoved(queue.ready.size(), bodyBytes);
+        onRemoved(entry.queuedMessage().bodyBytes(), entry.steadyExpiryMillis());
+        if (queue.throttle().isActive()) {
+            queue.throttle().onRemoved(queue.ready().size(), bodyBytes);
         }
     }
 
@@ -80,27 +80,27 @@ public final class PendingMessages {
         if (expiresAtMillis != QueueEntry.NEVER) {
             expiring--;
         }
-        if (queue.ready.size() == 0) {
-            queue.search.clear();
+        if (queue.ready().size() == 0) {
+            queue.search().clear();
         }
         queue.counters().add(Counter.READY_MESSAGES, -1);
         queue.onDemandChanged();
-        if (queue.ready.size() == 0 && queue.account().hasWaiters()) {
+        if (queue.ready().size() == 0 && queue.account().hasWaiters()) {
             // Blocked producers resume when consumers have nothing left to take.
             queue.account().gate().scheduleGrants();
         }
     }
 
     public void onPurged() {
-        queue.search.clear();
+        queue.search().clear();
         bodyBytes = 0;
         expiring = 0;
         queue.onDemandChanged();
         if (queue.account().hasWaiters()) {
             queue.account().gate().scheduleGrants();
         }
-        if (queue.throttle.isActive()) {
-            queue.throttle.onRemoved(0, 0);
+        if (queue.throttle().isActive()) {
+            queue.throttle().onRemoved(0, 0);
         }
     }
 }

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
 public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     /** Whether the queue and its persistent messages survive a restart. */
-    public final boolean durable;
+    private final boolean durable;
     /** The identity of the connection that has exclusive use of the queue or whose close deletes it, or null. */
     public final @Nullable ConnectionIdentity owner;
 
@@ -70,11 +70,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final DequeueHandler dequeue;
 
     /** Whether a cancelled drain may have left scheduled messages among the ready ones. */
-    public boolean mayHaveEarly;
+    private boolean mayHaveEarly;
 
     /** The declared options completed from the policies and address settings. */
-    protected final SnapshotRef<QueueOptions> options;
-    protected boolean removed;
+    private final SnapshotRef<QueueOptions> options;
+    private boolean removed;
 
     private final long id;
     private final String name;
@@ -117,6 +117,102 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.rates = new RateMeter(loop.nanoTime());
         this.pending = new PendingMessages(this);
         this.dequeue = new DequeueHandler(this);
+    }
+
+    public final boolean durable() {
+        return durable;
+    }
+
+    public final @Nullable ConnectionIdentity owner() {
+        return owner;
+    }
+
+    public final QueueJournal journal() {
+        return journal;
+    }
+
+    public final DeadLetterSink deadLetters() {
+        return deadLetters;
+    }
+
+    public final QueueMemoryAccounting memory() {
+        return memory;
+    }
+
+    public final QueueServices services() {
+        return services;
+    }
+
+    public final Holder holder() {
+        return holder;
+    }
+
+    public final ReadyMessages ready() {
+        return ready;
+    }
+
+    public final UnackedMessages unacked() {
+        return unacked;
+    }
+
+    public final ExpiryIndex expiryIndex() {
+        return expiryIndex;
+    }
+
+    public final JournaledMessages journaled() {
+        return journaled;
+    }
+
+    public final QueueConsumers consumers() {
+        return consumers;
+    }
+
+    public final UndeliverableHereIndex undeliverable() {
+        return undeliverable;
+    }
+
+    public final MessageGroups groups() {
+        return groups;
+    }
+
+    public final SearchIndex search() {
+        return search;
+    }
+
+    public final ProducerThrottle throttle() {
+        return throttle;
+    }
+
+    public final RateMeter rates() {
+        return rates;
+    }
+
+    public final PendingMessages pending() {
+        return pending;
+    }
+
+    public final DequeueHandler dequeue() {
+        return dequeue;
+    }
+
+    public final boolean mayHaveEarly() {
+        return mayHaveEarly;
+    }
+
+    public final void setMayHaveEarly(boolean mayHaveEarly) {
+        this.mayHaveEarly = mayHaveEarly;
+    }
+
+    protected final SnapshotRef<QueueOptions> optionsRef() {
+        return options;
+    }
+
+    protected final boolean removed() {
+        return removed;
+    }
+
+    protected final void setRemoved(boolean removed) {
+        this.removed = removed;
     }
 
     @Override

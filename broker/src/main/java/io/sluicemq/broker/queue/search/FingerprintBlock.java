@@ -18,10 +18,10 @@ final class FingerprintBlock {
     /** The fingerprint of a requeued message, which is a candidate of every search until it has been read. */
     private static final int UNKNOWN = 0;
 
-    final long from;
+    private final long from;
 
     /** The exclusive end of the range. */
-    long to;
+    private long to;
 
     /** In ascending order. The upper half of an entry is its offset in the range, and the lower its fingerprint. */
     private int[] entries = new int[4];
@@ -34,6 +34,18 @@ final class FingerprintBlock {
     FingerprintBlock(long from) {
         this.from = from;
         this.to = from;
+    }
+
+    long from() {
+        return from;
+    }
+
+    long to() {
+        return to;
+    }
+
+    void setTo(long to) {
+        this.to = to;
     }
 
     long bytes() {

@@ -24,11 +24,11 @@ final class PropertyIndex {
     /** The probes of blocks in one lookup. The caller then reads a few messages, which lets other work run. */
     private static final int MAX_PROBES = 1024;
 
-    final String identifier;
-    final int level;
+    private final String identifier;
+    private final int level;
 
     /** Whether a search has used it. */
-    boolean searched;
+    private boolean searched;
 
     private final ReadyMessages ready;
     private final Share memory;
@@ -44,6 +44,22 @@ final class PropertyIndex {
         this.memory = memory;
     }
 
+    String identifier() {
+        return identifier;
+    }
+
+    int level() {
+        return level;
+    }
+
+    boolean searched() {
+        return searched;
+    }
+
+    void setSearched(boolean searched) {
+        this.searched = searched;
+    }
+
     boolean takesNewMessages() {
         return !refused && (searched || absent < MAX_ABSENT);
     }
@@ -53,7 +69,7 @@ final class PropertyIndex {
     }
 
     private @Nullable FingerprintBlock blockOf(long sequence) {
-        return blockBefore(sequence) instanceof FingerprintBlock block && sequence < block.to ? block : null;
+        return blockBefore(sequence) instanceof FingerprintBlock block && sequence < block.to() ? block : null;
     }
 
     boolean covers(long sequence) {
@@ -63,7 +79,7 @@ final class PropertyIndex {
     /** Records a ready message that is not {@linkplain #covers covered}. Returns false if there is no memory for it. */
     boolean add(long sequence, MessageProperties properties) {
         FingerprintBlock block = blockBefore(sequence);
-        if (block != null && sequence < block.to) {
+        if (block != null && sequence < block.to()) {
             block.remove(sequence);
         } else if ((block = extend(block, sequence)) == null) {
             return false;
@@ -80,9 +96,9 @@ final class PropertyIndex {
 
     private @Nullable FingerprintBlock extend(@Nullable FingerprintBlock previous, long sequence) {
         boolean adjacent =
-                previous != null && (previous.to == sequence || ready.firstFrom(level, previous.to) >= sequence);
+                previous != null && (previous.to() == sequence || ready.firstFrom(level, previous.to()) >= sequence);
         if (previous != null && adjacent && previous.canExtendTo(sequence)) {
-            previous.to = sequence + 1;
+            previous.setTo(sequence + 1);
             return previous;
         }
         trim();
@@ -91,10 +107,10 @@ final class PropertyIndex {
         if (refused) {
             return null;
         }
-        FingerprintBlock block = new FingerprintBlock(previous != null && adjacent ? previous.to : sequence);
+        FingerprintBlock block = new FingerprintBlock(previous != null && adjacent ? previous.to() : sequence);
         block = block.canExtendTo(sequence) ? block : new FingerprintBlock(sequence);
-        block.to = sequence + 1;
-        blocks.put(block.from, block);
+        block.setTo(sequence + 1);
+        blocks.put(block.from(), block);
         memory.acquire(block.bytes());
         return block;
     }
@@ -116,7 +132,7 @@ final class PropertyIndex {
     void remove(long sequence) {
         if (blockOf(sequence) instanceof FingerprintBlock block) {
             block.remove(sequence);
-            if (block.isEmpty() && ready.firstFrom(level, block.from) >= block.to) {
+            if (block.isEmpty() && ready.firstFrom(level, block.from()) >= block.to()) {
                 drop(block);
             }
         }
@@ -125,13 +141,13 @@ final class PropertyIndex {
     /** Drops the blocks before the first ready message. */
     void trim() {
         long first = blocks.isEmpty() ? 0 : ready.firstFrom(level, 0);
-        while (!blocks.isEmpty() && blocks.firstEntry().getValue().to <= first) {
+        while (!blocks.isEmpty() && blocks.firstEntry().getValue().to() <= first) {
             drop(blocks.firstEntry().getValue());
         }
     }
 
     private void drop(FingerprintBlock block) {
-        blocks.remove(block.from);
+        blocks.remove(block.from());
         memory.release(block.bytes());
     }
 
@@ -150,12 +166,12 @@ final class PropertyIndex {
         int probes = 0;
         for (FingerprintBlock block : blocks.tailMap(Objects.requireNonNullElse(blocks.floorKey(start), start))
                 .values()) {
-            if (at < block.from && ready.firstFrom(level, at) < block.from) {
+            if (at < block.from() && ready.firstFrom(level, at) < block.from()) {
                 return at;
-            } else if (at < block.to) {
-                at = block.nextCandidate(Math.max(at, block.from), hashes);
+            } else if (at < block.to()) {
+                at = block.nextCandidate(Math.max(at, block.from()), hashes);
                 probes += hashes.length;
-                if (at < block.to || probes >= MAX_PROBES) {
+                if (at < block.to() || probes >= MAX_PROBES) {
                     return at;
                 }
             }

@@ -47,10 +47,10 @@ public final class SearchIndex {
     private @Nullable PropertyIndex open(String identifier, int level) {
         int inLevel = 0;
         for (PropertyIndex index : indexes) {
-            if (index.level == level && index.identifier.equals(identifier)) {
+            if (index.level() == level && index.identifier().equals(identifier)) {
                 return index;
             }
-            inLevel += index.level == level ? 1 : 0;
+            inLevel += index.level() == level ? 1 : 0;
         }
         if (ready.size() < MIN_BACKLOG || (inLevel >= MAX_PROPERTIES && !SearchKey.isId(identifier))
                 || (ready.resident(level) == 0 && !ready.hasPaged(level))) {
@@ -71,7 +71,7 @@ public final class SearchIndex {
             SearchKey key = keys.get(round % keys.size());
             long before = at;
             if (open(key.identifier(), level) instanceof PropertyIndex index) {
-                index.searched = true;
+                index.setSearched(true);
                 at = index.nextCandidate(at, key.hashes());
             }
             agreeing = at == before ? agreeing + 1 : 1;
@@ -88,9 +88,9 @@ public final class SearchIndex {
     public void onExamined(List<SearchKey> keys, Message message, int level, long sequence) {
         for (int i = 0; i < keys.size(); i++) {
             if (open(keys.get(i).identifier(), level) instanceof PropertyIndex index && !index.covers(sequence)) {
-                index.searched = true;
+                index.setSearched(true);
                 if (!index.add(sequence, queue.propertiesOf(message))) {
-                    Stream.of(indexes).filter(other -> !other.searched).forEach(PropertyIndex::clear);
+                    Stream.of(indexes).filter(other -> !other.searched()).forEach(PropertyIndex::clear);
                 }
             }
         }
@@ -103,7 +103,7 @@ public final class SearchIndex {
             open(PropertyEquality.MESSAGE_ID, level);
         }
         for (PropertyIndex index : indexes) {
-            if (index.level == level && (indexesIds || index.searched) && index.takesNewMessages()
+            if (index.level() == level && (indexesIds || index.searched()) && index.takesNewMessages()
                     && !index.covers(sequence)) {
                 index.add(sequence, queue.propertiesOf(message));
             }
@@ -113,7 +113,7 @@ public final class SearchIndex {
     /** Call directly before a message returns to its position among the ready ones. */
     public void onRequeued(int level, long sequence) {
         for (PropertyIndex index : indexes) {
-            if (index.level == level) {
+            if (index.level() == level) {
                 index.onRequeued(sequence);
             }
         }
@@ -123,8 +123,8 @@ public final class SearchIndex {
     public void onDelivered(QueueEntry entry, boolean selected) {
         deliveries++;
         for (PropertyIndex index : indexes) {
-            if (selected && index.level == ready.level(entry)) {
-                index.remove(entry.sequence);
+            if (selected && index.level() == ready.level(entry)) {
+                index.remove(entry.sequence());
             }
             if (deliveries % DELIVERIES_PER_TRIM == 0) {
                 index.trim();

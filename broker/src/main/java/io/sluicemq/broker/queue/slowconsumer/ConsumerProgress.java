@@ -16,35 +16,131 @@ final class ConsumerProgress implements ConsumerActivityListener {
     private final QueueConsumer consumer;
     private final ReadyMessages ready;
     /** Whether ready messages count towards its backlog; false if it may receive only some of them. */
-    boolean countsReady = true;
+    private boolean countsReady = true;
     /** Whether it is judged by its backlog alone, so that having no credit does not exempt it. */
-    boolean byBacklog;
+    private boolean byBacklog;
     /** Whether the consumer existed at the last check. */
-    boolean started;
+    private boolean started;
     /** Whether it was idle or stopped by its client at any time in this period. */
-    boolean idle;
-    long deliveredBefore;
-    boolean busyBefore;
+    private boolean idle;
+    private long deliveredBefore;
+    private boolean busyBefore;
 
-    long processed;
-    long processedBefore;
-    long minMessages;
-    long minBytes;
+    private long processed;
+    private long processedBefore;
+    private long minMessages;
+    private long minBytes;
     /** Publish time of its oldest unsettled message; {@link Long#MAX_VALUE} if none. */
-    long oldestUnsettledMillis = Long.MAX_VALUE;
+    private long oldestUnsettledMillis = Long.MAX_VALUE;
     /** Bytes sent to the socket, as last reported by the connection's loop; negative if unknown. */
-    long sentBytes = -1;
-    boolean queryInFlight;
-    boolean slow;
-    long slowSinceNanos;
-    @Nullable
-    String exceededThresholds;
-    boolean disconnecting;
+    private long sentBytes = -1;
+    private boolean queryInFlight;
+    private boolean slow;
+    private long slowSinceNanos;
+    private @Nullable String exceededThresholds;
+    private boolean disconnecting;
 
     ConsumerProgress(SlowConsumerSettings settings, QueueConsumer consumer, ReadyMessages ready) {
         this.consumer = consumer;
         this.ready = ready;
         this.countsBytes = settings.maxBytes() != SlowConsumerSettings.NONE;
+    }
+
+    boolean countsReady() {
+        return countsReady;
+    }
+
+    void setCountsReady(boolean countsReady) {
+        this.countsReady = countsReady;
+    }
+
+    boolean byBacklog() {
+        return byBacklog;
+    }
+
+    void setByBacklog(boolean byBacklog) {
+        this.byBacklog = byBacklog;
+    }
+
+    boolean started() {
+        return started;
+    }
+
+    boolean idle() {
+        return idle;
+    }
+
+    void setIdle(boolean idle) {
+        this.idle = idle;
+    }
+
+    long deliveredBefore() {
+        return deliveredBefore;
+    }
+
+    long minMessages() {
+        return minMessages;
+    }
+
+    long minBytes() {
+        return minBytes;
+    }
+
+    long oldestUnsettledMillis() {
+        return oldestUnsettledMillis;
+    }
+
+    void setOldestUnsettledMillis(long oldestUnsettledMillis) {
+        this.oldestUnsettledMillis = oldestUnsettledMillis;
+    }
+
+    long sentBytes() {
+        return sentBytes;
+    }
+
+    void setSentBytes(long sentBytes) {
+        this.sentBytes = sentBytes;
+    }
+
+    boolean queryInFlight() {
+        return queryInFlight;
+    }
+
+    void setQueryInFlight(boolean queryInFlight) {
+        this.queryInFlight = queryInFlight;
+    }
+
+    boolean slow() {
+        return slow;
+    }
+
+    void setSlow(boolean slow) {
+        this.slow = slow;
+    }
+
+    long slowSinceNanos() {
+        return slowSinceNanos;
+    }
+
+    void setSlowSinceNanos(long slowSinceNanos) {
+        this.slowSinceNanos = slowSinceNanos;
+    }
+
+    @Nullable
+    String exceededThresholds() {
+        return exceededThresholds;
+    }
+
+    void setExceededThresholds(@Nullable String exceededThresholds) {
+        this.exceededThresholds = exceededThresholds;
+    }
+
+    boolean disconnecting() {
+        return disconnecting;
+    }
+
+    void setDisconnecting(boolean disconnecting) {
+        this.disconnecting = disconnecting;
     }
 
     @Override

@@ -51,13 +51,14 @@ final class OfflineSubscriptionCheck {
     private ConsumerLag measure(SlowConsumerSettings settings) {
         long oldest = Long.MAX_VALUE;
         if (settings.maxAgeMillis() != SlowConsumerSettings.NONE) {
-            QueueEntry first = queue.unacked.oldest(); // delivered to a consumer that has ended
+            QueueEntry first = queue.unacked().oldest(); // delivered to a consumer that has ended
             oldest = Math.min(
                     ages.oldestReadyMillis(),
-                    first == null ? Long.MAX_VALUE : OldestMessageAge.readySinceMillis(first.message));
+                    first == null ? Long.MAX_VALUE : OldestMessageAge.readySinceMillis(first.queuedMessage()));
         }
         return new ConsumerLag(
-                queue.ready.size() + (long) queue.unacked.size(), queue.ready.sizeBytes() + queue.unacked.sizeBytes(),
+                queue.ready().size() + (long) queue.unacked().size(),
+                queue.ready().sizeBytes() + queue.unacked().sizeBytes(),
                 ages.ageMillis(oldest), -1);
     }
 

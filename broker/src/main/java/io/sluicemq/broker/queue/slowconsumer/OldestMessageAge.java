@@ -104,7 +104,7 @@ public final class OldestMessageAge {
     private static long firstMillis(ReadyMessages ready, int level) {
         QueueEntry first = ready.first(level);
         if (first != null) {
-            return readySinceMillis(first.message);
+            return readySinceMillis(first.queuedMessage());
         }
         return ready.hasPaged(level) && ready.paged(level).firstMessage() instanceof Message pinned
                 ? readySinceMillis(pinned)

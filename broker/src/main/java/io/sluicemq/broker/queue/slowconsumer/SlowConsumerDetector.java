@@ -53,7 +53,7 @@ public final class SlowConsumerDetector {
         this.queue = queue;
         this.listener = listener;
         this.limits = new EffectiveQueueLimits(queue.account());
-        this.ages = new OldestMessageAge(queue.ready, queue.loop(), queue.journal);
+        this.ages = new OldestMessageAge(queue.ready(), queue.loop(), queue.journal());
         this.offline = new OfflineSubscriptionCheck(queue, ages, listener);
     }
 
@@ -84,7 +84,7 @@ public final class SlowConsumerDetector {
         limits.rule(next);
         checkedNanos = queue.loop().nanoTime();
         enqueuedBefore = enqueuedCount();
-        for (QueueConsumer consumer : queue.consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
             onConsumerAdded(consumer);
         }
     }
@@ -100,7 +100,7 @@ public final class SlowConsumerDetector {
 
     public void stop(EndReason reason) {
         ringDrops.report(queue, listener, queue.loop().nanoTime(), 0);
-        for (QueueConsumer consumer : queue.consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
             stopTracking(consumer, reason);
         }
         if (settings != null) {
@@ -111,8 +111,8 @@ public final class SlowConsumerDetector {
 
     public void onConsumerAdded(QueueConsumer consumer) {
         if (settings != null) {
-            consumer.listener = new ConsumerProgress(settings, consumer, queue.ready);
-            progress(consumer).idle = true;
+            consumer.setListener(new ConsumerProgress(settings, consumer, queue.ready()));
+            progress(consumer).setIdle(true);
             if (!consumer.browses() && !consumer.client().isShard()) {
                 offline.reset(settings, EndReason.CONSUMER_ATTACHED);
             }
@@ -122,12 +122,12 @@ public final class SlowConsumerDetector {
     /** Called after a consumer was removed; returns whether the queue must be deleted. */
     public boolean onConsumerRemoved(QueueConsumer consumer) {
         boolean lastDisconnected =
-                consumer.listener != null && progress(consumer).disconnecting
-                        && !queue.consumers.hasNonBrowsingWithoutShards();
+                consumer.listener() != null && progress(consumer).disconnecting()
+                        && !queue.consumers().hasNonBrowsingWithoutShards();
         boolean delete = lastDisconnected && deletesQueue();
-        if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow) {
+        if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow()) {
             // The remaining backlog continues the same episode and is not reported again.
-            progress(consumer).slow = !offline.continueEpisode(activeSettings(), progress(consumer).slowSinceNanos);
+            progress(consumer).setSlow(!offline.continueEpisode(activeSettings(), progress(consumer).slowSinceNanos()));
         }
         stopTracking(consumer, EndReason.REMOVED);
         if (settings != null) {
@@ -137,15 +137,15 @@ public final class SlowConsumerDetector {
     }
 
     private void stopTracking(QueueConsumer consumer, EndReason reason) {
-        if (consumer.listener != null && progress(consumer).slow) {
+        if (consumer.listener() != null && progress(consumer).slow()) {
             reportEnd(consumer, reason, measure(consumer, false));
         }
-        consumer.listener = null;
+        consumer.setListener(null);
     }
 
     private void reportEnd(QueueConsumer consumer, EndReason reason, ConsumerLag lag) {
-        progress(consumer).slow = false;
-        listener.onSlowEnded(event(consumer, lag, List.of(), progress(consumer).slowSinceNanos), reason);
+        progress(consumer).setSlow(false);
+        listener.onSlowEnded(event(consumer, lag, List.of(), progress(consumer).slowSinceNanos()), reason);
     }
 
     private boolean deletesQueue() {
@@ -156,8 +156,8 @@ public final class SlowConsumerDetector {
 
     /** Notes whether a consumer is idle after the dispatch that follows a settlement or socket write. */
     public void checkIdle(QueueConsumer consumer) {
-        if (consumer.listener != null && isIdle(consumer)) {
-            progress(consumer).idle = true;
+        if (consumer.listener() != null && isIdle(consumer)) {
+            progress(consumer).setIdle(true);
         }
     }
 
@@ -167,8 +167,8 @@ public final class SlowConsumerDetector {
             return true;
         }
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
-                && (queue.ready.size() == 0 || consumer.canTake()
-                        || (consumer.isAtLimit() && !consumer.isClientBufferFull() && !progress(consumer).byBacklog));
+                && (queue.ready().size() == 0 || consumer.canTake()
+                        || (consumer.isAtLimit() && !consumer.isClientBufferFull() && !progress(consumer).byBacklog()));
     }
 
     /** Returns whether deliveries are stopped in a way that exempts the consumer. */
@@ -178,12 +178,12 @@ public final class SlowConsumerDetector {
 
     /** A subscription's only consumer has all its groups and, once it takes nothing, also what it has not filtered. */
     private boolean countsReady(QueueConsumer consumer) {
-        if (kind == SubscriptionKind.NONE || queue.consumers.sizeWithoutShards() > 1) {
-            return !consumer.filters() && !queue.groups.anyReady();
+        if (kind == SubscriptionKind.NONE || queue.consumers().sizeWithoutShards() > 1) {
+            return !consumer.filters() && !queue.groups().anyReady();
         }
         return !consumer.filters()
-                || (consumer.mayMatch && !consumer.canTake()
-                        && consumer.delivered() == progress(consumer).deliveredBefore);
+                || (consumer.mayMatch() && !consumer.canTake()
+                        && consumer.delivered() == progress(consumer).deliveredBefore());
     }
 
     /** Checks all consumers; called once per period. */
@@ -199,20 +199,20 @@ public final class SlowConsumerDetector {
         enqueuedBefore = all;
         sharing = sharing();
         findOldest();
-        for (QueueConsumer consumer : new ArrayList<>(queue.consumers.all())) {
+        for (QueueConsumer consumer : new ArrayList<>(queue.consumers().all())) {
             // The action on one consumer may end others or delete the queue.
-            if (consumer.listener != null && settings != null) {
+            if (consumer.listener() != null && settings != null) {
                 check(consumer);
             }
         }
-        if (settings != null && !queue.consumers.hasNonBrowsingWithoutShards() && kind != SubscriptionKind.NONE) {
+        if (settings != null && !queue.consumers().hasNonBrowsingWithoutShards() && kind != SubscriptionKind.NONE) {
             if (offline.check(settings, periodNanos)) {
                 applyOfflinePolicy();
             }
         }
         unblockIfCaughtUp();
         ringDrops.report(queue, listener, now, DROP_REPORT_INTERVAL_NANOS);
-        if (queue.ready.size() == 0) {
+        if (queue.ready().size() == 0) {
             ringDrops.onQueueEmpty();
         }
     }
@@ -225,51 +225,52 @@ public final class SlowConsumerDetector {
 
     private long enqueuedCount() {
         long sum = 0;
-        for (int level = 0; level < queue.ready.levels(); level++) {
-            sum += queue.ready.nextSequence(level);
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            sum += queue.ready().nextSequence(level);
         }
         return sum;
     }
 
     private void findOldest() {
-        for (QueueConsumer consumer : queue.consumers.all()) {
-            if (consumer.listener != null) {
-                progress(consumer).oldestUnsettledMillis = Long.MAX_VALUE;
+        for (QueueConsumer consumer : queue.consumers().all()) {
+            if (consumer.listener() != null) {
+                progress(consumer).setOldestUnsettledMillis(Long.MAX_VALUE);
             }
         }
         if (activeSettings().maxAgeMillis() == SlowConsumerSettings.NONE) {
             return;
         }
-        QueueEntry entry = queue.unacked.oldest();
+        QueueEntry entry = queue.unacked().oldest();
         for (int scanned = 0; entry != null && scanned < MAX_SCANNED; scanned++) {
-            ConsumerProgress progress = entry.consumer == null ? null : (ConsumerProgress) entry.consumer.listener;
+            ConsumerProgress progress =
+                    entry.consumer() == null ? null : (ConsumerProgress) entry.consumer().listener();
             if (progress != null) {
-                progress.oldestUnsettledMillis =
-                        Math.min(progress.oldestUnsettledMillis, OldestMessageAge.readySinceMillis(entry.message));
+                progress.setOldestUnsettledMillis(Math.min(progress.oldestUnsettledMillis(),
+                        OldestMessageAge.readySinceMillis(entry.queuedMessage())));
             }
-            entry = entry.next;
+            entry = entry.next();
         }
     }
 
     private void check(QueueConsumer consumer) {
         ConsumerProgress progress = progress(consumer);
-        progress.countsReady = countsReady(consumer);
-        progress.byBacklog = kind != SubscriptionKind.NONE && progress.countsReady;
+        progress.setCountsReady(countsReady(consumer));
+        progress.setByBacklog(kind != SubscriptionKind.NONE && progress.countsReady());
         ConsumerLag lag = measure(consumer, true);
         boolean idle = isIdle(consumer) || isStopped(consumer) || consumer.replicationWaitNanos() > periodNanos / 2;
         boolean eligible =
-                progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
-                        && queue.consumers.isEligible(consumer) && !queue.dequeue.isDeadLetterBacklogFull();
+                progress.started() && !progress.idle() && !idle && progress.wasBusy() && consumer.isLocal()
+                        && queue.consumers().isEligible(consumer) && !queue.dequeue().isDeadLetterBacklogFull();
         List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
-        boolean wasIdle = progress.idle || idle;
+        boolean wasIdle = progress.idle() || idle;
         progress.startPeriod(idle);
-        if (progress.disconnecting) {
+        if (progress.disconnecting()) {
             return;
         }
         if (isSendingLarge(consumer)) {
             querySentBytes(consumer, lag, exceeded, wasIdle);
         } else {
-            progress.sentBytes = -1;
+            progress.setSentBytes(-1);
             applyPolicy(consumer, lag, exceeded, wasIdle);
         }
     }
@@ -282,20 +283,20 @@ public final class SlowConsumerDetector {
     /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
     private void querySentBytes(QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, boolean wasIdle) {
         ConsumerProgress progress = progress(consumer);
-        if (progress.queryInFlight) {
+        if (progress.queryInFlight()) {
             return;
         }
-        progress.queryInFlight = true;
+        progress.setQueryInFlight(true);
         ConsumerTarget sink = consumer.sink();
         queue.loop().send(consumer.clientLoop(), () -> {
             long sent = sink.sentBytes();
             consumer.clientLoop().send(queue.loop(), () -> {
-                progress.queryInFlight = false;
-                if (consumer.listener != progress) {
+                progress.setQueryInFlight(false);
+                if (consumer.listener() != progress) {
                     return; // the consumer ended or the settings changed
                 }
-                boolean advanced = progress.sentBytes < 0 || progress.sentBytes != sent;
-                progress.sentBytes = sent;
+                boolean advanced = progress.sentBytes() < 0 || progress.sentBytes() != sent;
+                progress.setSentBytes(sent);
                 applyPolicy(consumer, lag, advanced ? List.of() : exceeded, wasIdle);
                 unblockIfCaughtUp();
             });
@@ -304,13 +305,13 @@ public final class SlowConsumerDetector {
 
     private ConsumerLag measure(QueueConsumer consumer, boolean withRate) {
         ConsumerProgress progress = progress(consumer);
-        long oldest = progress.oldestUnsettledMillis;
-        if (activeSettings().maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady) {
+        long oldest = progress.oldestUnsettledMillis();
+        if (activeSettings().maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady()) {
             oldest = Math.min(oldest, ages.oldestReadyMillis());
         }
         return new ConsumerLag(
                 progress.messages(), progress.bytes(), ages.ageMillis(oldest),
-                withRate && progress.started ? progress.processedInPeriod() * 1e9 / periodNanos : -1);
+                withRate && progress.started() ? progress.processedInPeriod() * 1e9 / periodNanos : -1);
     }
 
     /** Describes the thresholds exceeded since the last check. */
@@ -319,8 +320,8 @@ public final class SlowConsumerDetector {
         long processed = progress.processedInPeriod();
         SlowConsumerThresholds thresholds = new SlowConsumerThresholds(activeSettings());
         // Extrapolate to all sharing consumers, so that only those doing less than their share are slow.
-        long netDrain = progress.countsReady ? sharing * processed - arrived : processed;
-        List<String> exceeded = thresholds.exceeded(lag, progress.minMessages, progress.minBytes, netDrain);
+        long netDrain = progress.countsReady() ? sharing * processed - arrived : processed;
+        List<String> exceeded = thresholds.exceeded(lag, progress.minMessages(), progress.minBytes(), netDrain);
         if (thresholds.isBelowRate(processed, periodNanos)) {
             exceeded.add(thresholds.describeRate(lag));
         }
@@ -329,9 +330,9 @@ public final class SlowConsumerDetector {
 
     private long sharing() {
         long sharing = 0;
-        for (QueueConsumer consumer : queue.consumers.all()) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
             if (!consumer.browses() && !consumer.filters() && !isStopped(consumer)
-                    && queue.consumers.isEligible(consumer)) {
+                    && queue.consumers().isEligible(consumer)) {
                 sharing++;
             }
         }
@@ -342,17 +343,17 @@ public final class SlowConsumerDetector {
         ConsumerProgress progress = progress(consumer);
         if (exceeded.isEmpty()) {
             // Blocking producers shortens the queue, so only running idle proves that the consumer caught up.
-            if (progress.slow && (wasIdle || activeSettings().policy() != SlowConsumerPolicy.FLOW)) {
+            if (progress.slow() && (wasIdle || activeSettings().policy() != SlowConsumerPolicy.FLOW)) {
                 reportEnd(consumer, EndReason.RECOVERED, lag);
             }
             return;
         }
-        boolean newlySlow = !progress.slow;
+        boolean newlySlow = !progress.slow();
         if (newlySlow) {
-            progress.slow = true;
-            progress.slowSinceNanos = checkedNanos - periodNanos;
-            progress.exceededThresholds = String.join(", ", exceeded);
-            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos), action());
+            progress.setSlow(true);
+            progress.setSlowSinceNanos(checkedNanos - periodNanos);
+            progress.setExceededThresholds(String.join(", ", exceeded));
+            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos()), action());
         }
         switch (activeSettings().policy()) {
             case DELETE -> disconnect(consumer);
@@ -373,7 +374,7 @@ public final class SlowConsumerDetector {
     }
 
     private void disconnect(QueueConsumer consumer) {
-        progress(consumer).disconnecting = true;
+        progress(consumer).setDisconnecting(true);
         ConsumerTarget sink = consumer.sink();
         ConsumerTarget.DisconnectScope scope = activeSettings().disconnectScope();
         // Deferred, because on the same loop it would remove the consumer in the middle of the check.
@@ -396,8 +397,8 @@ public final class SlowConsumerDetector {
         if (!limits.isBlocking()) {
             return;
         }
-        for (QueueConsumer consumer : queue.consumers.all()) {
-            if (consumer.listener != null && progress(consumer).slow) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
+            if (consumer.listener() != null && progress(consumer).slow()) {
                 limits.blockReason(blockedReason(consumer)); // a different consumer may be the cause now
                 return;
             }
@@ -412,14 +413,14 @@ public final class SlowConsumerDetector {
     /** Returns a noun phrase for the cause of blocking. */
     private String blockedReason(QueueConsumer consumer) {
         return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", slow since "
-                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos, queue.loop()) + " with "
-                + progress(consumer).exceededThresholds
+                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos(), queue.loop()) + " with "
+                + progress(consumer).exceededThresholds()
                 + " (policy flow)";
     }
 
     private SlowConsumerEvent event(
             QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, long sinceNanos) {
-        int others = queue.consumers.sizeWithoutShards() - (consumer.hasEnded() ? 0 : 1);
+        int others = queue.consumers().sizeWithoutShards() - (consumer.hasEnded() ? 0 : 1);
         return new SlowConsumerEvent(
                 queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), activeSettings(),
                 lag,
@@ -430,7 +431,7 @@ public final class SlowConsumerDetector {
     private void applyOfflinePolicy() {
         Action action = switch (activeSettings().policy()) {
             case DELETE ->
-                !deletesQueue() ? Action.KEEP : queue.owner != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
+                !deletesQueue() ? Action.KEEP : queue.owner() != null ? Action.KEEP_FOR_OWNER : Action.DELETE;
             case FLOW -> Action.BLOCK;
             case CYCLE, NOTIFY -> Action.NONE;
         };
@@ -451,7 +452,7 @@ public final class SlowConsumerDetector {
 
     /** Returns a consumer's current lag; null if detection is disabled. */
     public @Nullable ConsumerLag currentLag(QueueConsumer consumer) {
-        if (consumer.listener == null || settings == null) {
+        if (consumer.listener() == null || settings == null) {
             return null;
         }
         ConsumerProgress progress = progress(consumer);
@@ -459,19 +460,19 @@ public final class SlowConsumerDetector {
         long sinceNanos = Math.max(1, queue.loop().nanoTime() - checkedNanos);
         return new ConsumerLag(
                 now.messages(), now.bytes(), now.oldestMillis(),
-                progress.started ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
+                progress.started() ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
     }
 
     /** Returns how long a consumer has been slow; negative if it is not. */
     public long slowMillis(QueueConsumer consumer) {
-        return consumer.listener == null || !progress(consumer).slow
+        return consumer.listener() == null || !progress(consumer).slow()
                 ? -1
-                : TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - progress(consumer).slowSinceNanos);
+                : TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - progress(consumer).slowSinceNanos());
     }
 
     /** Call only for a consumer that has a listener, which only this class sets. */
     private static ConsumerProgress progress(QueueConsumer consumer) {
-        return (ConsumerProgress) requireNonNull(consumer.listener);
+        return (ConsumerProgress) requireNonNull(consumer.listener());
     }
 
     /** Call only while detection is enabled. */

@@ -17,7 +17,7 @@ public final class ConnectionDiskState {
     private final LongSupplier waitingBytes;
     private long uploadedBytes;
     /** Its size at the last sample. */
-    long sampledBytes;
+    private long sampledBytes;
     private boolean limited;
     /** Its size at the last sample if it {@link #mustDiscard}, and otherwise 0. */
     private long deadlockedBytes;
@@ -29,6 +29,14 @@ public final class ConnectionDiskState {
         this.tenant = tenant;
         this.holder = holder;
         this.waitingBytes = waitingBytes;
+    }
+
+    long sampledBytes() {
+        return sampledBytes;
+    }
+
+    void setSampledBytes(long sampledBytes) {
+        this.sampledBytes = sampledBytes;
     }
 
     Holder holder() {
@@ -47,13 +55,13 @@ public final class ConnectionDiskState {
 
     /** Adjusts the journal space of its incomplete or uncommitted messages. */
     public void addUnfinishedBytes(long deltaBytes) {
-        tenant.unfinished.share(holder).acquire(deltaBytes);
+        tenant.unfinished().share(holder).acquire(deltaBytes);
         onUsageChanged();
     }
 
     /** Returns why an upload or transaction of this size exceeds the {@link TenantDiskAllowance}, or null. */
     public @Nullable BrokerError checkUnfinished(long sizeBytes) {
-        Share share = tenant.unfinished.share(holder);
+        Share share = tenant.unfinished().share(holder);
         if (!tenant.refresh() || share.headroom() > 0) {
             return null;
         }
@@ -65,17 +73,17 @@ public final class ConnectionDiskState {
 
     /** Adjusts the size of its blocked publishes beyond their disk allowance. */
     public void addExcessBlockedBytes(long deltaBytes) {
-        tenant.blocked.share(holder).acquire(deltaBytes);
+        tenant.blocked().share(holder).acquire(deltaBytes);
     }
 
     /** Returns whether its uploads must wait for blocked publishes. If so, {@code onAvailable} runs later on any thread. */
     public boolean awaitsBlockedPublishes(Runnable onAvailable) {
-        Share share = tenant.blocked.share(holder);
+        Share share = tenant.blocked().share(holder);
         return tenant.refresh() && !share.fitsOrWait(1, onAvailable);
     }
 
     public void cancelWait(Runnable onAvailable) {
-        tenant.blocked.cancelWait(onAvailable);
+        tenant.blocked().cancelWait(onAvailable);
     }
 
     /** Reports that its journal space has changed. */

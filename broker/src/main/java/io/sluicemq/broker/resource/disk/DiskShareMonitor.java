@@ -52,11 +52,11 @@ public final class DiskShareMonitor {
     public DiskShareMonitor(Journal journal, List<LoopDiskTracker> loops) {
         this.journal = journal;
         this.loops = loops;
-        this.home = loops.getFirst().loop;
+        this.home = loops.getFirst().loop();
         this.timer = new OneShotTimer(home);
         DiskShares initial = divide(new DiskShares.Sample());
         this.usage = new SnapshotRef<>(
-                new ResourceUsage(Resource.DISK, initial.capacityBytes, initial.usedBytes, 0, List.of()));
+                new ResourceUsage(Resource.DISK, initial.capacityBytes(), initial.usedBytes(), 0, List.of()));
         for (LoopDiskTracker each : loops) {
             each.attach(initial, () -> home.execute(this::sampleLater));
         }
@@ -129,7 +129,7 @@ public final class DiskShareMonitor {
                 apply(0, divide(sample));
                 return;
             }
-            loops.get(index).loop.execute(() -> {
+            loops.get(index).loop().execute(() -> {
                 visited += loops.get(index).addTo(sample);
                 measure(index + 1);
             });
@@ -140,7 +140,7 @@ public final class DiskShareMonitor {
                 home.execute(() -> finish(shares));
                 return;
             }
-            loops.get(index).loop.execute(() -> {
+            loops.get(index).loop().execute(() -> {
                 changed |= loops.get(index).apply(shares, (holder, bytes, limited) -> {
                     if (isAmongLargest(shares.charge(bytes), limited)) {
                         report(shares.usageOf(holder, bytes, limited));
@@ -166,20 +166,20 @@ public final class DiskShareMonitor {
         }
 
         private void finish(DiskShares shares) {
-            boolean limited = !shares.limitedUsers.isEmpty() || largest.stream().anyMatch(HolderUsage::limited);
+            boolean limited = !shares.limitedUsers().isEmpty() || largest.stream().anyMatch(HolderUsage::limited);
             boolean notify = changed || limited != anyLimited;
             alarms += limited && !anyLimited ? 1 : 0;
             anyLimited = limited;
             holders = visited;
             publishUsage(shares);
             long step = Math.max(Math.max(MIN_STEP_BYTES, shares.freeBytes() / STEPS_PER_FREE_SPACE),
-                    (shares.capacityBytes / 3 * 2 - shares.usedBytes) / 2);
+                    (shares.capacityBytes() / 3 * 2 - shares.usedBytes()) / 2);
             for (LoopDiskTracker each : loops) {
-                each.loop.execute(() -> {
+                each.loop().execute(() -> {
                     if (notify) {
-                        each.listener.onSharesChanged(limited);
+                        each.listener().onSharesChanged(limited);
                     }
-                    each.journal.limitGrowth(startPosition + step, startPosition + 2 * step,
+                    each.journal().limitGrowth(startPosition + step, startPosition + 2 * step,
                             () -> home.execute(DiskShareMonitor.this::sampleNow));
                 });
             }
@@ -202,7 +202,7 @@ public final class DiskShareMonitor {
             }
             all.addAll(largest);
             all.sort(BY_USAGE.reversed());
-            usage.publish(new ResourceUsage(Resource.DISK, shares.capacityBytes, shares.usedBytes, alarms, all));
+            usage.publish(new ResourceUsage(Resource.DISK, shares.capacityBytes(), shares.usedBytes(), alarms, all));
         }
     }
 }

@@ -56,10 +56,10 @@ final class DiskShares {
         }
     }
 
-    final long capacityBytes;
-    final long usedBytes;
+    private final long capacityBytes;
+    private final long usedBytes;
     /** The users of which even an empty queue or connection is limited. */
-    final Set<Holder> limitedUsers;
+    private final Set<Holder> limitedUsers;
     private final double overheadFactor;
     private final long connectionBytes;
     private final int connections;
@@ -83,6 +83,18 @@ final class DiskShares {
         // Only a full journal stops a user that holds nothing.
         this.limitedUsers = sample.users.keySet().stream()
                 .filter(user -> isContended() && headroom(user.address(""), 0) <= 0).collect(Collectors.toSet());
+    }
+
+    long capacityBytes() {
+        return capacityBytes;
+    }
+
+    long usedBytes() {
+        return usedBytes;
+    }
+
+    Set<Holder> limitedUsers() {
+        return limitedUsers;
     }
 
     long charge(long messageBytes) {

@@ -39,9 +39,9 @@ public final class LoopDiskTracker {
         void add(Holder holder, long messageBytes, boolean limited);
     }
 
-    final Loop loop;
-    final BrokerJournal journal;
-    final Listener listener;
+    private final Loop loop;
+    private final BrokerJournal journal;
+    private final Listener listener;
     private final Collection<Queue> queues;
     /** The queues that may have something in the journal. The marks of the others depend only on their users. */
     private final Set<Queue> tracked = new LinkedHashSet<>();
@@ -60,6 +60,18 @@ public final class LoopDiskTracker {
         this.queues = queues;
         this.journal = journal;
         this.listener = listener;
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    BrokerJournal journal() {
+        return journal;
+    }
+
+    Listener listener() {
+        return listener;
     }
 
     /** Call before the loop has work. */
@@ -91,7 +103,7 @@ public final class LoopDiskTracker {
 
     /** Estimates the message bytes that a queue can add until it reaches its share; -1 if the disk has no limit. */
     public long remainingBytes(Queue queue) {
-        return shares.capacityBytes == 0 ? -1 : shares.remainingMessageBytes(queue.holder(), storedBytes(queue));
+        return shares.capacityBytes() == 0 ? -1 : shares.remainingMessageBytes(queue.holder(), storedBytes(queue));
     }
 
     /** Returns the journal's free capacity at the last sample. */
@@ -176,9 +188,9 @@ public final class LoopDiskTracker {
         }
         connectionsUseSpace = false;
         for (ConnectionDiskState each : connections) {
-            each.sampledBytes = each.bytes();
-            connectionsUseSpace |= each.sampledBytes > 0;
-            sample.add(each.holder(), each.sampledBytes, each.sampledBytes);
+            each.setSampledBytes(each.bytes());
+            connectionsUseSpace |= each.sampledBytes() > 0;
+            sample.add(each.holder(), each.sampledBytes(), each.sampledBytes());
         }
         return tracked.size() + connections.size();
     }
@@ -190,7 +202,7 @@ public final class LoopDiskTracker {
 
     /** Updates the marks, and returns whether any has changed. */
     boolean apply(DiskShares next, Report report) {
-        Collection<Queue> affected = next.limitedUsers.equals(shares.limitedUsers) ? tracked : queues;
+        Collection<Queue> affected = next.limitedUsers().equals(shares.limitedUsers()) ? tracked : queues;
         shares = next;
         boolean changed = marksChanged;
         marksChanged = false;
@@ -201,8 +213,8 @@ public final class LoopDiskTracker {
                 && !deadLettered.containsKey(queue));
         for (ConnectionDiskState connection : connections) {
             changed |= connection.update(shares);
-            if (connection.sampledBytes > 0) {
-                report.add(connection.holder(), connection.sampledBytes, connection.isLimited());
+            if (connection.sampledBytes() > 0) {
+                report.add(connection.holder(), connection.sampledBytes(), connection.isLimited());
             }
         }
         return changed;
@@ -238,14 +250,14 @@ public final class LoopDiskTracker {
         if (bytes > 0 && shares.isContended() && !stream.isFrozen()) {
             // The ratio of free to used space falls from 1 as the disk fills, so the steps grow.
             long keptBytes =
-                    (long) (bytes * Math.min(MAX_KEPT_HISTORY, (double) shares.freeBytes() / shares.usedBytes));
+                    (long) (bytes * Math.min(MAX_KEPT_HISTORY, (double) shares.freeBytes() / shares.usedBytes()));
             loop.execute(() -> stream.shrinkStream(keptBytes));
         }
     }
 
     private boolean markPublishers(Queue queue, RetainedTopics topics, Report report) {
         Set<String> limitedUsers = new HashSet<>();
-        for (Holder user : shares.limitedUsers) {
+        for (Holder user : shares.limitedUsers()) {
             if (queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {
                 limitedUsers.add(user.name());
             }

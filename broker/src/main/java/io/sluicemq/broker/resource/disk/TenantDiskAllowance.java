@@ -14,13 +14,21 @@ import org.jspecify.annotations.Nullable;
 public final class TenantDiskAllowance {
 
     /** Incomplete bodies and uncommitted messages, which only their producers can free. */
-    final ResourceLedger unfinished = new ResourceLedger(Resource.DISK, 0);
+    private final ResourceLedger unfinished = new ResourceLedger(Resource.DISK, 0);
     /** The bodies of blocked publishes beyond their disk allowance, which consumers free. */
-    final ResourceLedger blocked = new ResourceLedger(Resource.DISK, 0);
+    private final ResourceLedger blocked = new ResourceLedger(Resource.DISK, 0);
     private final Supplier<@Nullable CapacityAccount> account;
 
     public TenantDiskAllowance(Supplier<@Nullable CapacityAccount> account) {
         this.account = account;
+    }
+
+    ResourceLedger unfinished() {
+        return unfinished;
+    }
+
+    ResourceLedger blocked() {
+        return blocked;
     }
 
     /** Applies the current limit, and returns false if there is none. A lone connection can use at least the limit. */

@@ -30,9 +30,9 @@ public final class LargestHolders {
         int[] pending = {loops.size()};
         for (LoopMemoryTracker memory : loops) {
             // Use a separate task: the caller may be a queue in the middle of an update.
-            memory.loop.execute(() -> {
+            memory.loop().execute(() -> {
                 List<ResourceHolderView> found = query.apply(memory.holders());
-                memory.loop.send(home, () -> {
+                memory.loop().send(home, () -> {
                     all.addAll(found);
                     if (--pending[0] == 0) {
                         done.accept(all.largest.stream()

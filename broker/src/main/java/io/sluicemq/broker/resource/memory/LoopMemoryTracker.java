@@ -22,8 +22,8 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private static final long MIN_RESIDENT_BYTES = 16L << 10;
     private static final long MAX_RESIDENT_BYTES = 4L << 20;
 
-    final Loop loop;
-    final ResourceAlarmMonitor alarms;
+    private final Loop loop;
+    private final ResourceAlarmMonitor alarms;
     private final Collection<Queue> queues;
     private final MemoryBudget budget;
     private final LoopCounters counters;
@@ -52,6 +52,14 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues, this::report);
         this.pageOuts = new PageOutScheduler(loop);
         this.input = new InputBudget(loop, budget, counters);
+    }
+
+    Loop loop() {
+        return loop;
+    }
+
+    ResourceAlarmMonitor alarms() {
+        return alarms;
     }
 
     public MemoryBudget budget() {

@@ -64,7 +64,7 @@ public final class MemoryBudget {
     private final Map<Resource, ResourceLedger> ledgers = new EnumMap<>(Resource.class);
     private final ResourceRegistry resources = new ResourceRegistry();
     /** Contains the {@link MemorySamples} of all loops. */
-    final ResourceLedger sampled = new ResourceLedger(Resource.MESSAGE_MEMORY, 0);
+    private final ResourceLedger sampled = new ResourceLedger(Resource.MESSAGE_MEMORY, 0);
 
     /** Equals {@link #usedBytes}, for other threads. */
     private final ConcurrentCounter publishedBytes = new ConcurrentCounter();
@@ -98,6 +98,10 @@ public final class MemoryBudget {
         resources.register(Resource.MESSAGE_MEMORY, this::usage);
         resources.register(Resource.INPUT_MEMORY,
                 () -> InputBudget.usage(loops.stream().map(LoopMemoryTracker::input).toList()));
+    }
+
+    ResourceLedger sampled() {
+        return sampled;
     }
 
     private ResourceUsage usage() {
@@ -157,7 +161,7 @@ public final class MemoryBudget {
             tight = !tight;
             boolean now = tight;
             for (LoopMemoryTracker memory : loops) {
-                home.send(memory.loop, () -> memory.onTightChanged(now));
+                home.send(memory.loop(), () -> memory.onTightChanged(now));
             }
         }
         boolean wasLow = low;
@@ -256,22 +260,22 @@ public final class MemoryBudget {
             boolean nowLow = low;
             boolean nowBlocking = blocking;
             int nowFreeSteps = freeSteps;
-            home.send(memory.loop, () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps));
+            home.send(memory.loop(), () -> memory.onPressureChanged(nowLow, nowBlocking, nowFreeSteps));
         }
     }
 
     /** Makes every loop re-evaluate which of its sessions are blocked; {@code here} is the caller's loop. */
     void refreshSessions(Loop here) {
         for (LoopMemoryTracker memory : loops) {
-            here.send(memory.loop, memory.alarms::refreshSessions);
+            here.send(memory.loop(), memory.alarms()::refreshSessions);
         }
     }
 
     /** Makes the other loops scan their holders, whose limits depend on the samples of {@code here}. */
     void onSamplesChanged(Loop here) {
         for (LoopMemoryTracker memory : loops) {
-            if (memory.loop != here) {
-                here.send(memory.loop, memory.holders()::onUsageChanged);
+            if (memory.loop() != here) {
+                here.send(memory.loop(), memory.holders()::onUsageChanged);
             }
         }
     }

@@ -67,7 +67,7 @@ public final class MemoryHolderTracker {
         this.reportUsage = reportUsage;
         this.pageOut = pageOut;
         this.budget = budget;
-        this.samples = new MemorySamples(budget.sampled);
+        this.samples = new MemorySamples(budget.sampled());
         this.loop = loop;
         this.scanTimer = new OneShotTimer(loop);
         this.queues = queues;
@@ -184,7 +184,7 @@ public final class MemoryHolderTracker {
     }
 
     private boolean fitsShare(Queue queue) {
-        return budget.sampled.share(queue.holder()).headroom() > 0;
+        return budget.sampled().share(queue.holder()).headroom() > 0;
     }
 
     private long freeBytes() {
@@ -231,7 +231,7 @@ public final class MemoryHolderTracker {
     /** The memory that one session's transactions may hold during an alarm. */
     public long transactionShareBytes(Holder connection) {
         return Math.max(Math.max(MIN_TRANSACTION_SHARE_BYTES, workingSetBytes()),
-                budget.sampled.share(connection).limit());
+                budget.sampled().share(connection).limit());
     }
 
     long scaleToReserve(long bytes) {
@@ -248,7 +248,7 @@ public final class MemoryHolderTracker {
         if (queue.alarm().exceedsShare() != exceeds) {
             queue.alarm().exceedsShare(exceeds);
             if (exceeds) {
-                budget.sampled.countDenial();
+                budget.sampled().countDenial();
             }
             refreshSessions();
         }

@@ -84,7 +84,7 @@ public final class UnsentMessageBudget {
     UnsentMessageBudget(LoopMemoryTracker memory, LoopCounters counters) {
         this.memory = memory;
         this.counters = counters;
-        this.home = memory.loop;
+        this.home = memory.loop();
         this.timer = new OneShotTimer(home);
         this.moderate = new SizeClass(memory.budget().limits().unsentModerateBytes());
         this.huge = new SizeClass(memory.budget().limits().unsentHugeBytes());

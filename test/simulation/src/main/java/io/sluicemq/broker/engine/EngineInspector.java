@@ -46,7 +46,7 @@ public final class EngineInspector {
     public List<Queue> queues() {
         List<Queue> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
-            all.addAll(engine.context(i).queues);
+            all.addAll(engine.context(i).queues());
         }
         return all;
     }
@@ -74,13 +74,13 @@ public final class EngineInspector {
 
     /** Whether a disk alarm is active, or a queue is marked as having reached its share of the disk. */
     public boolean hasDiskLimits() {
-        return engine.context(0).alarms.hasAnyDiskAlarm()
+        return engine.context(0).alarms().hasAnyDiskAlarm()
                 || queues().stream().anyMatch(each -> each.disk().isLimited());
     }
 
     public boolean waitsForJournal() {
         for (int i = 0; i < engine.loops(); i++) {
-            if (engine.context(i).journalBackpressure.hasWaitingWrites()) {
+            if (engine.context(i).journalBackpressure().hasWaitingWrites()) {
                 return true;
             }
         }
@@ -178,7 +178,7 @@ public final class EngineInspector {
 
     /** A request that waits without such an alarm has missed its wake-up, and counts as backing off. */
     private boolean mayAwaitAlarm(AdmissionRequest request) {
-        ResourceAlarmMonitor alarms = engine.context(0).alarms;
+        ResourceAlarmMonitor alarms = engine.context(0).alarms();
         return alarms.hasDiskAlarm() || alarms.blocksAllProducers()
                 || (alarms.hasMemoryAlarm() && RoutingResult.of(request.targets()).exceedsMemoryShare());
     }
@@ -186,7 +186,7 @@ public final class EngineInspector {
     public BrokerCounters counters() {
         BrokerCounters sum = BrokerCounters.ZERO;
         for (int i = 0; i < engine.loops(); i++) {
-            sum = sum.plus(engine.context(i).metrics.snapshot());
+            sum = sum.plus(engine.context(i).metrics().snapshot());
         }
         return sum;
     }

@@ -78,13 +78,13 @@ public final class BridgeConsumer {
         this.stream = stream;
         this.spec = spec;
         this.client = client;
-        this.loop = links.queue.loop();
+        this.loop = links.queue().loop();
         this.rule = new ForwardingRule(
                 links, spec, client.node, client.skipped,
                 () -> loop.send(client.loop, client.target::onExcludedByPath));
         this.consumer = new QueueLoopTarget(this::onDispatched, this::revoke)
-                .newConsumer(links.queue, "link " + spec.link(), spec.filter(), client.connection);
-        consumer.linkRule = rule;
+                .newConsumer(links.queue(), "link " + spec.link(), spec.filter(), client.connection);
+        consumer.setLinkRule(rule);
         applyPause();
     }
 
@@ -112,14 +112,14 @@ public final class BridgeConsumer {
     public void pause(ConsumerHandle.PauseReason reason) {
         pause = reason;
         applyPause();
-        links.dispatcher.reoffer(consumer);
+        links.dispatcher().reoffer(consumer);
     }
 
     private void applyPause() {
         SupplyTracker supply = links.supplyFor(spec);
         boolean waits = spec.numbered() && !resolved || supply != null && !supply.isOpen();
         consumer.pause(waits ? ConsumerHandle.PauseReason.REQUESTED : pause);
-        consumer.ignoresQueuePause = supply != null && supply.isDraining();
+        consumer.setIgnoresQueuePause(supply != null && supply.isDraining());
     }
 
     private boolean isPausedForBackup() {
@@ -148,39 +148,39 @@ public final class BridgeConsumer {
     }
 
     public void demand(boolean active) {
-        rule.sources = active ? spec.sources() : List.of();
+        rule.setSources(active ? spec.sources() : List.of());
         links.rescan();
     }
 
     /** See {@link io.sluicemq.api.bridge.BridgeConsumerHandle#holdTopics}. */
     public void holdTopics(List<String> patterns) {
-        if (rule.held == null) {
-            rule.held = new HeldTopics(links.queue, consumer);
+        if (rule.held() == null) {
+            rule.setHeld(new HeldTopics(links.queue(), consumer));
         }
-        rule.held.replace(patterns);
-        links.dispatcher.reoffer(consumer);
+        requireNonNull(rule.held()).replace(patterns);
+        links.dispatcher().reoffer(consumer);
     }
 
     void rescan() {
-        if (rule.excludedByPath) {
-            rule.excludedByPath = false;
+        if (rule.excludedByPath()) {
+            rule.setExcludedByPath(false);
             consumer.cursor().reset();
-            links.queue.consumers.offer(consumer);
+            links.queue().consumers().offer(consumer);
         }
     }
 
     private void onDispatched(QueueEntry entry) {
-        long bytes = (long) entry.message.headerBytes() + entry.message.bodyBytes();
-        BridgeQueueFilter filter = links.queue.options().filter() instanceof BridgeQueueFilter own ? own : null;
-        List<String> topics = filter == null ? List.of() : filter.topicsOf(entry.message);
-        if (topics == null && requireNonNull(filter).excludes(entry.message)) {
+        long bytes = (long) entry.queuedMessage().headerBytes() + entry.queuedMessage().bodyBytes();
+        BridgeQueueFilter filter = links.queue().options().filter() instanceof BridgeQueueFilter own ? own : null;
+        List<String> topics = filter == null ? List.of() : filter.topicsOf(entry.queuedMessage());
+        if (topics == null && requireNonNull(filter).excludes(entry.queuedMessage())) {
             withhold(entry, () -> entry.settle(Outcome.FILTERED));
             return;
         }
         if (topics == null || bytes > spec.maxMessageBytes()) {
-            List<DeadLetterEvent> deaths = entry.message.deaths();
+            List<DeadLetterEvent> deaths = entry.queuedMessage().deaths();
             String reason = topics == null
-                    ? "a message for '" + entry.message.address() + "' no longer has a route to a linked topic"
+                    ? "a message for '" + entry.queuedMessage().address() + "' no longer has a route to a linked topic"
                     : "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes()
                             + " bytes";
             withhold(entry, () -> refuse(entry, deaths, reason));
@@ -196,11 +196,11 @@ public final class BridgeConsumer {
         unsettled.add(delivery);
         afterDeliveries(() -> {
             if (!closed) {
-                delivery.sent = true;
+                delivery.setSent(true);
                 loop.send(client.loop, () -> client.target.deliver(delivery));
             }
         });
-        if (number != 0 || entry.isJournaled() && links.queue.journal.isReplicated()) {
+        if (number != 0 || entry.isJournaled() && links.queue().journal().isReplicated()) {
             requireNonNull(current).awaitsJournal = true;
         }
     }
@@ -208,10 +208,10 @@ public final class BridgeConsumer {
     /** Settles a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
     private void withhold(QueueEntry entry, Runnable settle) {
         consumer.onWithheld();
-        links.queue.consumers.offer(consumer);
+        links.queue().consumers().offer(consumer);
         afterDeliveries(() -> {
             settle.run();
-            links.dispatcher.onWritten(consumer, entry.windowBytes());
+            links.dispatcher().onWritten(consumer, entry.windowBytes());
         });
     }
 
@@ -240,7 +240,7 @@ public final class BridgeConsumer {
         stream.flush();
         if (batch.awaitsJournal) {
             // If a crash lost the number of a sent message, recovery would make the message ready again.
-            links.queue.journal.whenDurable(() -> send(batch));
+            links.queue().journal().whenDurable(() -> send(batch));
         } else {
             send(batch);
         }
@@ -269,7 +269,7 @@ public final class BridgeConsumer {
             if (!outcome.isFinal()) {
                 stream.flush();
             }
-            delivery.entry.settle(queueOutcome(delivery, outcome), completion);
+            delivery.entry().settle(queueOutcome(delivery, outcome), completion);
         } else if (completion != null) {
             completion.succeed(loop);
         }
@@ -281,7 +281,7 @@ public final class BridgeConsumer {
             return true;
         }
         if (outcome == Outcome.REQUEUED) {
-            stream.addInDoubt(delivery.number(), delivery.entry);
+            stream.addInDoubt(delivery.number(), delivery.entry());
             return false;
         }
         stream.release(delivery.number());
@@ -289,12 +289,15 @@ public final class BridgeConsumer {
     }
 
     private Outcome queueOutcome(ForwardedDelivery delivery, Outcome outcome) {
-        QueueEntry entry = delivery.entry;
-        entry.redelivered |= outcome == Outcome.REQUEUED;
+        QueueEntry entry = delivery.entry();
+        if (outcome == Outcome.REQUEUED) {
+            entry.markRedelivered();
+        }
         return switch (outcome) {
             case ACCEPTED, SENT, MOVED, DELETED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
-            case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE -> refused(entry, delivery.deaths, delivery.refusal);
+            case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE ->
+                refused(entry, delivery.deaths(), delivery.refusal());
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }
@@ -303,10 +306,10 @@ public final class BridgeConsumer {
     private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, @Nullable String refusal) {
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
         boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
-        if (cycle || links.queue.options().deadLetterExchange() == null) {
+        if (cycle || links.queue().options().deadLetterExchange() == null) {
             return skip(entry);
         }
-        entry.rejection = RejectionDetails.of(refusal);
+        entry.setRejection(RejectionDetails.of(refusal));
         return Outcome.REJECTED;
     }
 
@@ -318,7 +321,7 @@ public final class BridgeConsumer {
     void forEachNumbered(Consumer<BridgeRecord.NumberedPosition> out) {
         for (ForwardedDelivery delivery : unsettled) {
             if (delivery.number() != 0) {
-                out.accept(new BridgeRecord.NumberedPosition(delivery.number(), delivery.entry.position));
+                out.accept(new BridgeRecord.NumberedPosition(delivery.number(), delivery.entry().position()));
             }
         }
     }
@@ -339,17 +342,19 @@ public final class BridgeConsumer {
         loop.send(client.loop, client.onClosed);
         List<QueueEntry> requeued = new ArrayList<>();
         for (ForwardedDelivery delivery : unsettled) {
-            if (settleNumber(delivery, delivery.sent ? Outcome.REQUEUED : Outcome.RELEASED)) {
-                delivery.entry.redelivered |= delivery.sent;
-                requeued.add(delivery.entry);
+            if (settleNumber(delivery, delivery.sent() ? Outcome.REQUEUED : Outcome.RELEASED)) {
+                if (delivery.sent()) {
+                    delivery.entry().markRedelivered();
+                }
+                requeued.add(delivery.entry());
             }
         }
         unsettled.clear();
         settleHeld();
         stream.flush();
-        stream.consumer = null;
+        stream.setConsumer(null);
         stream.removeIfIdle();
-        links.queue.cancel(consumer);
+        links.queue().cancel(consumer);
         requeued.forEach(entry -> entry.settle(Outcome.RELEASED));
         return true;
     }
@@ -357,7 +362,7 @@ public final class BridgeConsumer {
     /** See {@link io.sluicemq.api.bridge.BridgeConsumerHandle#finish}. */
     public void finish(Consumer<Boolean> done) {
         close();
-        boolean idle = !links.streams.containsKey(spec.link());
-        links.queue.journal.whenDurable(() -> done.accept(idle));
+        boolean idle = !links.streams().containsKey(spec.link());
+        links.queue().journal().whenDurable(() -> done.accept(idle));
     }
 }

@@ -90,14 +90,14 @@ public final class DemandTracker {
     private boolean scheduled;
 
     DemandTracker(QueueBridges links) {
-        this.queue = links.queue;
+        this.queue = links.queue();
         this.links = links;
         queue.account().gate().setStarvedCondition(this::isStarved);
     }
 
     /** Returns whether consumers could take a message from another broker, but none of the ready ones. */
     private boolean isStarved() {
-        return queue.ready.size() > 0 && watches.stream().anyMatch(
+        return queue.ready().size() > 0 && watches.stream().anyMatch(
                 each -> each.reported instanceof QueueDemand now && now.freeCredit() > 0 && now.ready() == 0);
     }
 
@@ -142,11 +142,11 @@ public final class DemandTracker {
 
     /** Keeps a request from finding the queue empty before another partition has had time to serve it. */
     private void awaitTransfer(QueueConsumer consumer) {
-        if (!consumer.awaitsTransfer && watches.stream().anyMatch(each -> each.watcher.isPartition())) {
-            consumer.awaitsTransfer = true;
+        if (!consumer.awaitsTransfer() && watches.stream().anyMatch(each -> each.watcher.isPartition())) {
+            consumer.setAwaitsTransfer(true);
             awaitingTransfer.put(consumer, queue.loop().schedule(TRANSFER_WAIT_NANOS, () -> {
                 endWait(consumer);
-                links.dispatcher.serveGets();
+                links.dispatcher().serveGets();
                 links.rescan();
             }));
             onChanged();
@@ -154,14 +154,14 @@ public final class DemandTracker {
     }
 
     private void endWait(QueueConsumer consumer) {
-        if (consumer.awaitsTransfer && awaitingTransfer.remove(consumer) instanceof Loop.Timer timer) {
-            consumer.awaitsTransfer = false;
+        if (consumer.awaitsTransfer() && awaitingTransfer.remove(consumer) instanceof Loop.Timer timer) {
+            consumer.setAwaitsTransfer(false);
             timer.cancel();
         }
     }
 
     boolean hasWaitingGet() {
-        return links.dispatcher.pendingGets() > 0;
+        return links.dispatcher().pendingGets() > 0;
     }
 
     boolean hasRecentGet() {
@@ -176,7 +176,7 @@ public final class DemandTracker {
             if (isDemand(entry.assignedConsumer(), watch)) {
                 watch.consumed++;
                 watch.lastReadyMillis =
-                        watch.watcher.isPartition() ? OldestMessageAge.readySinceMillis(entry.message) : 0;
+                        watch.watcher.isPartition() ? OldestMessageAge.readySinceMillis(entry.queuedMessage()) : 0;
             }
         }
         onChanged();
@@ -191,8 +191,8 @@ public final class DemandTracker {
 
     private void report() {
         scheduled = false;
-        if (!awaitingTransfer.isEmpty() && queue.ready.size() > 0) {
-            links.dispatcher.serveGets();
+        if (!awaitingTransfer.isEmpty() && queue.ready().size() > 0) {
+            links.dispatcher().serveGets();
         }
         int upstreams = 0;
         for (WatchState watch : watches) {
@@ -221,7 +221,7 @@ public final class DemandTracker {
 
     /** Returns whether a consumer counts for a watch. */
     private static boolean isDemand(QueueConsumer consumer, WatchState watch) {
-        if (consumer.linkRule == null) {
+        if (consumer.linkRule() == null) {
             return !consumer.browses();
         }
         for (DemandSource source : sourcesOf(consumer, watch)) {
@@ -233,28 +233,29 @@ public final class DemandTracker {
     }
 
     private static List<DemandSource> sourcesOf(QueueConsumer consumer, WatchState watch) {
-        if (consumer.linkRule instanceof ForwardingRule rule) {
+        if (consumer.linkRule() instanceof ForwardingRule rule) {
             // To a linked broker all partitions are one node, and to the other partitions its link is a consumer.
-            return rule.isBetweenShards() == watch.watcher.isPartition() ? rule.sources : rule.localSources();
+            return rule.isBetweenShards() == watch.watcher.isPartition() ? rule.sources() : rule.localSources();
         }
         MessageFilter filter = consumer.spec().filter();
         return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));
     }
 
     private boolean hasDemand(WatchState watch) {
-        return gets.isActive() || queue.consumers.all().stream().anyMatch(consumer -> isDemand(consumer, watch));
+        return gets.isActive() || queue.consumers().all().stream().anyMatch(consumer -> isDemand(consumer, watch));
     }
 
     private QueueDemand measure(WatchState watch, int upstreams) {
         boolean polled = gets.isActive();
-        long free = watch.watcher.isPartition() ? links.dispatcher.pendingGets() : polled || drains.isActive() ? 1 : 0;
-        long candidates = polled ? queue.ready.size() : 0;
+        long free =
+                watch.watcher.isPartition() ? links.dispatcher().pendingGets() : polled || drains.isActive() ? 1 : 0;
+        long candidates = polled ? queue.ready().size() : 0;
         Map<String, DemandSource> sources = new TreeMap<>();
         if (polled) {
             sources.put(DemandSource.ALL, DemandSource.LOCAL);
         }
-        for (QueueConsumer consumer : queue.consumers.all()) {
-            if (!isDemand(consumer, watch) || !queue.consumers.isEligible(consumer)) {
+        for (QueueConsumer consumer : queue.consumers().all()) {
+            if (!isDemand(consumer, watch) || !queue.consumers().isEligible(consumer)) {
                 continue;
             }
             free += consumer.freeCredit(lastMessageBytes);
@@ -269,22 +270,22 @@ public final class DemandTracker {
             // A selector matters only if it reaches further than the demand for all messages.
             sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
         }
-        return new QueueDemand(queue.durable, List.copyOf(sources.values()), free, watch.consumed, candidates,
+        return new QueueDemand(queue.durable(), List.copyOf(sources.values()), free, watch.consumed, candidates,
                 upstreams, watch.lastReadyMillis);
     }
 
     /** Returns an upper bound of the ready messages that match a consumer and whose group it may receive. */
     private long unexamined(QueueConsumer consumer) {
-        if (!consumer.filters() && !queue.groups.anyReady()) {
-            return queue.ready.size();
+        if (!consumer.filters() && !queue.groups().anyReady()) {
+            return queue.ready().size();
         }
         long count = 0;
-        for (int level = 0; level < queue.ready.levels(); level++) {
-            long present = queue.ready.resident(level)
-                    + (queue.ready.hasPaged(level) ? queue.ready.paged(level).size() : 0L);
-            count += consumer.idle
+        for (int level = 0; level < queue.ready().levels(); level++) {
+            long present = queue.ready().resident(level)
+                    + (queue.ready().hasPaged(level) ? queue.ready().paged(level).size() : 0L);
+            count += consumer.idle()
                     ? 0
-                    : Math.min(present, queue.ready.nextSequence(level) - consumer.cursor().next(level));
+                    : Math.min(present, queue.ready().nextSequence(level) - consumer.cursor().next(level));
         }
         return count;
     }

@@ -15,14 +15,13 @@ final class ForwardedDelivery implements BridgeDelivery {
 
     private static final int MAX_REFUSAL_LENGTH = 256;
 
-    final QueueEntry entry;
-    final List<DeadLetterEvent> deaths;
+    private final QueueEntry entry;
+    private final List<DeadLetterEvent> deaths;
 
     /** Whether the connection may have sent it. Accessed only on the queue's loop. */
-    boolean sent;
+    private boolean sent;
 
-    @Nullable
-    String refusal;
+    private @Nullable String refusal;
 
     private final BridgeConsumer consumer;
     private final Loop clientLoop;
@@ -42,16 +41,37 @@ final class ForwardedDelivery implements BridgeDelivery {
         this.number = number;
         this.path = path;
         this.topics = topics;
-        this.redelivered = entry.redelivered;
-        this.deliveryCount = entry.deliveryCount;
+        this.redelivered = entry.redelivered();
+        this.deliveryCount = entry.deliveryCount();
         this.windowBytes = entry.windowBytes();
-        this.message = entry.message;
+        this.message = entry.queuedMessage();
         this.deaths = message.deaths();
+    }
+
+    QueueEntry entry() {
+        return entry;
+    }
+
+    List<DeadLetterEvent> deaths() {
+        return deaths;
+    }
+
+    boolean sent() {
+        return sent;
+    }
+
+    void setSent(boolean sent) {
+        this.sent = sent;
+    }
+
+    @Nullable
+    String refusal() {
+        return refusal;
     }
 
     @Override
     public void settle(Outcome outcome, @Nullable Completion completion) {
-        clientLoop.send(entry.queue.loop(), () -> consumer.onSettled(this, outcome, completion));
+        clientLoop.send(entry.owner().loop(), () -> consumer.onSettled(this, outcome, completion));
     }
 
     @Override

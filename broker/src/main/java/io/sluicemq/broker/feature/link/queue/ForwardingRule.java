@@ -33,14 +33,13 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Whether the peer has a consumer for every message that passes the link's filter. */
     private final boolean mayReturn;
     /** The link's demand; empty if it has none. */
-    List<DemandSource> sources;
+    private List<DemandSource> sources;
 
     /** Whether a message was excluded for its path since the last scan began. */
-    boolean excludedByPath;
+    private boolean excludedByPath;
 
     /** Null until the peer has a full subscription. */
-    @Nullable
-    HeldTopics held;
+    private @Nullable HeldTopics held;
 
     ForwardingRule(QueueBridges links, BridgeConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
         this.links = links;
@@ -53,12 +52,37 @@ final class ForwardingRule implements Predicate<QueueEntry> {
                 || sources.stream().allMatch(DemandSource::hasSelector);
     }
 
+    List<DemandSource> sources() {
+        return sources;
+    }
+
+    void setSources(List<DemandSource> sources) {
+        this.sources = sources;
+    }
+
+    boolean excludedByPath() {
+        return excludedByPath;
+    }
+
+    void setExcludedByPath(boolean excludedByPath) {
+        this.excludedByPath = excludedByPath;
+    }
+
+    @Nullable
+    HeldTopics held() {
+        return held;
+    }
+
+    void setHeld(@Nullable HeldTopics held) {
+        this.held = held;
+    }
+
     @Override
     public boolean test(QueueEntry entry) {
         if (isSkipped(entry) || held != null && held.holds(entry)) {
             return false;
         }
-        if (allowsPath(entry.message) || mayReturn && !sources.isEmpty() && isStranded(entry)) {
+        if (allowsPath(entry.queuedMessage()) || mayReturn && !sources.isEmpty() && isStranded(entry)) {
             return true;
         }
         if (!excludedByPath) {
@@ -85,7 +109,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
             return !ShardPath.hasMoved(path) || supply.isDraining();
         }
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
-        return path.isEmpty() || links.queue.options().filter() instanceof BridgeQueueFilter
+        return path.isEmpty() || links.queue().options().filter() instanceof BridgeQueueFilter
                 || ShardPath.nodes(path).size() < spec.maxHops() && !path.contains(spec.peerNode());
     }
 
@@ -93,10 +117,10 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         if (isBetweenShards() ? links.demand().hasWaitingGet() : links.demand().hasRecentGet()) {
             return false;
         }
-        for (QueueConsumer other : links.queue.consumers.all()) {
-            boolean candidate = other.linkRule instanceof ForwardingRule rule
-                    ? !rule.sources.isEmpty() && rule.allowsPath(entry.message)
-                    : other.isLocal() && links.queue.consumers.isEligible(other);
+        for (QueueConsumer other : links.queue().consumers().all()) {
+            boolean candidate = other.linkRule() instanceof ForwardingRule rule
+                    ? !rule.sources.isEmpty() && rule.allowsPath(entry.queuedMessage())
+                    : other.isLocal() && links.queue().consumers().isEligible(other);
             // A partition pulls only for free credit, so a message cannot circulate among stalled consumers.
             if (candidate && (!isBetweenShards() || other.freeCredit(1) > 0) && other.matches(entry)) {
                 return false;
@@ -107,7 +131,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
 
     /** Returns the path with which a message leaves this node. */
     List<String> nextPath(QueueEntry entry) {
-        Message message = entry.message;
+        Message message = entry.queuedMessage();
         if (links.supplyFor(spec) instanceof SupplyTracker supply) {
             return ShardPath.next(entry, !supply.isDraining());
         } else if (message.path().isEmpty() || !allowsPath(message)) {
@@ -128,6 +152,6 @@ final class ForwardingRule implements Predicate<QueueEntry> {
 
     /** Identifies a message across paging and compaction. */
     private long key(QueueEntry entry) {
-        return PagedIndex.pinnedKey(links.queue.ready.level(entry), entry.sequence);
+        return PagedIndex.pinnedKey(links.queue().ready().level(entry), entry.sequence());
     }
 }

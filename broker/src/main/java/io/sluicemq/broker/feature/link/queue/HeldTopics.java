@@ -43,13 +43,13 @@ final class HeldTopics {
     HeldTopics(QueueState queue, QueueConsumer consumer) {
         this.queue = queue;
         this.consumer = consumer;
-        this.scanned = new long[queue.ready.nextSequences().length];
+        this.scanned = new long[queue.ready().nextSequences().length];
         consumer.cursor().lowerOnRewind(scanned);
     }
 
     /** Returns whether the message must stay in the queue, and if so records its position. */
     boolean holds(QueueEntry entry) {
-        if (held.patterns().isEmpty() || !(patternOf(entry.message) instanceof String pattern)) {
+        if (held.patterns().isEmpty() || !(patternOf(entry.queuedMessage()) instanceof String pattern)) {
             return false;
         }
         long[] first = firstHeld.computeIfAbsent(pattern, _ -> {
@@ -57,8 +57,8 @@ final class HeldTopics {
             Arrays.fill(none, Long.MAX_VALUE);
             return none;
         });
-        int level = queue.ready.level(entry);
-        first[level] = Math.min(first[level], entry.sequence);
+        int level = queue.ready().level(entry);
+        first[level] = Math.min(first[level], entry.sequence());
         return true;
     }
 
@@ -75,7 +75,7 @@ final class HeldTopics {
         boolean reply = !queue.options().durable(); // of the link queues, only that for replies is not durable
         String pattern = held.match(reply ? BridgeQueueSpec.replyTopic(message) : topic);
         // The cost is known only afterwards, so the scan pays it before the next message.
-        consumer.linkRuleCost = held.work();
+        consumer.setLinkRuleCost(held.work());
         return pattern;
     }
 
@@ -91,7 +91,7 @@ final class HeldTopics {
                 || next.stream().mapToLong(String::length).sum() > MAX_CHARS;
         held = new TopicPatternSet();
         (tooLong ? List.of("#") : next).forEach(held::add);
-        consumer.linkRuleCost = 0;
+        consumer.setLinkRuleCost(0);
         long[] from = scanned.clone();
         firstHeld.forEach((pattern, first) -> {
             if (!isHeld(pattern)) {

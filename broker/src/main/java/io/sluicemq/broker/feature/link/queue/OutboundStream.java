@@ -45,22 +45,30 @@ final class OutboundStream {
     private long maxExpectedMark;
 
     /** Null while the link is detached. */
-    @Nullable
-    BridgeConsumer consumer;
+    private @Nullable BridgeConsumer consumer;
 
     OutboundStream(QueueBridges links, String link, String peerNode) {
         this.links = links;
-        this.queue = links.queue;
+        this.queue = links.queue();
         this.link = link;
-        this.maxExpectedMark = links.lastNumber;
+        this.maxExpectedMark = links.lastNumber();
         this.peerNode = peerNode;
+    }
+
+    @Nullable
+    BridgeConsumer consumer() {
+        return consumer;
+    }
+
+    void setConsumer(@Nullable BridgeConsumer consumer) {
+        this.consumer = consumer;
     }
 
     /** Assigns the next number. The message may be sent once a later {@link #flush} is durable. */
     long number(QueueEntry entry) {
-        unrecorded.add(new NumberedPosition(++links.lastNumber, entry.position));
-        maxExpectedMark = links.lastNumber;
-        return links.lastNumber;
+        unrecorded.add(new NumberedPosition(links.nextNumber(), entry.position()));
+        maxExpectedMark = links.lastNumber();
+        return links.lastNumber();
     }
 
     /** Withdraws the number of a message that the peer has not stored. Call {@link #flush} afterwards. */
@@ -73,13 +81,13 @@ final class OutboundStream {
         if (!unrecorded.isEmpty()) {
             List<NumberedPosition> changes = unrecorded;
             unrecorded = new ArrayList<>();
-            toRecords(changes, queue.journal::recordTransfers);
+            toRecords(changes, queue.journal()::recordTransfers);
         }
     }
 
     void snapshot(Consumer<BridgeRecord.Transfers> out) {
         List<NumberedPosition> all = new ArrayList<>();
-        inDoubt.forEach((number, entry) -> all.add(new NumberedPosition(number, entry.position)));
+        inDoubt.forEach((number, entry) -> all.add(new NumberedPosition(number, entry.position())));
         if (consumer != null) {
             consumer.forEachNumbered(all::add);
         }
@@ -90,7 +98,7 @@ final class OutboundStream {
         for (int from = 0; from < changes.size(); from += BridgeRecord.MAX_TRANSFERS) {
             int to = Math.min(changes.size(), from + BridgeRecord.MAX_TRANSFERS);
             out.accept(
-                    new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode,
+                    new BridgeRecord.Transfers(queue.id(), links.lastNumber(), link, peerNode,
                             changes.subList(from, to)));
         }
     }
@@ -115,7 +123,7 @@ final class OutboundStream {
     /** Settles the in-doubt messages by the peer's mark; returns why that is not possible, or null. */
     @Nullable
     String resolve(String node, long mark) {
-        if (mark < 0 || mark > Math.max(MAX_MARK, links.lastNumber)) {
+        if (mark < 0 || mark > Math.max(MAX_MARK, links.lastNumber())) {
             return "the peer sent the invalid high-water mark " + mark;
         }
         if (conflictWith(node, mark) instanceof String conflict) {
@@ -128,7 +136,7 @@ final class OutboundStream {
             releaseInDoubt();
         }
         peerNode = node;
-        links.lastNumber = Math.max(links.lastNumber, mark);
+        links.setLastNumber(Math.max(links.lastNumber(), mark));
         settleInDoubt(mark);
         return null;
     }
@@ -149,7 +157,7 @@ final class OutboundStream {
 
     /** Requeues the in-doubt messages although the peer may have stored them. */
     void releaseInDoubt() {
-        inDoubt.values().forEach(entry -> entry.redelivered = true);
+        inDoubt.values().forEach(entry -> entry.markRedelivered());
         settleInDoubt(0);
     }
 
@@ -165,7 +173,7 @@ final class OutboundStream {
 
     void removeIfIdle() {
         if (consumer == null && inDoubt.isEmpty()) {
-            links.streams.remove(link, this);
+            links.streams().remove(link, this);
         }
     }
 }

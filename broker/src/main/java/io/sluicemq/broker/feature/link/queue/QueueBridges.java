@@ -25,14 +25,14 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class QueueBridges {
 
-    final QueueState queue;
-    final Dispatcher dispatcher;
+    private final QueueState queue;
+    private final Dispatcher dispatcher;
 
     /** The streams that have a consumer or in-doubt messages, by link. */
-    final Map<String, OutboundStream> streams = new LinkedHashMap<>(2);
+    private final Map<String, OutboundStream> streams = new LinkedHashMap<>(2);
 
     /** The last sequence number. All streams share it, so an idle stream needs no state. */
-    long lastNumber;
+    private long lastNumber;
 
     private final DemandTracker demand;
     private final Supplier<@Nullable SupplyTracker> supply;
@@ -45,6 +45,30 @@ public final class QueueBridges {
         this.demand = new DemandTracker(this);
     }
 
+    QueueState queue() {
+        return queue;
+    }
+
+    Dispatcher dispatcher() {
+        return dispatcher;
+    }
+
+    Map<String, OutboundStream> streams() {
+        return streams;
+    }
+
+    long lastNumber() {
+        return lastNumber;
+    }
+
+    void setLastNumber(long lastNumber) {
+        this.lastNumber = lastNumber;
+    }
+
+    long nextNumber() {
+        return ++lastNumber;
+    }
+
     public DemandTracker demand() {
         return demand;
     }
@@ -52,12 +76,13 @@ public final class QueueBridges {
     /** Creates a link's consumer and cancels its predecessor. The caller subscribes it to the queue. */
     public BridgeConsumer open(BridgeConsumerSpec spec, BridgeConsumer.Client client) {
         OutboundStream previous = streams.get(spec.link());
-        if (previous != null && previous.consumer != null) {
-            previous.consumer.revoke("a newer connection of the link took over queue '" + queue.name() + "'");
+        if (previous != null && previous.consumer() != null) {
+            previous.consumer().revoke("a newer connection of the link took over queue '" + queue.name() + "'");
         }
         OutboundStream stream = stream(spec.link(), spec.peerNode());
-        stream.consumer = new BridgeConsumer(this, stream, spec, client);
-        return stream.consumer;
+        BridgeConsumer consumer = new BridgeConsumer(this, stream, spec, client);
+        stream.setConsumer(consumer);
+        return consumer;
     }
 
     private OutboundStream stream(String link, String peerNode) {
@@ -67,8 +92,8 @@ public final class QueueBridges {
     /** Offers links the messages that were kept for a consumer which may no longer take them. */
     public void rescan() {
         for (OutboundStream stream : streams.values()) {
-            if (stream.consumer != null) {
-                stream.consumer.rescan();
+            if (stream.consumer() != null) {
+                stream.consumer().rescan();
             }
         }
         if (!queue.isRemoved()) {
@@ -95,8 +120,8 @@ public final class QueueBridges {
     /** Pauses or resumes the links to other shards. */
     public void onSupplyChanged() {
         for (OutboundStream stream : List.copyOf(streams.values())) {
-            if (stream.consumer != null) {
-                stream.consumer.onSupplyChanged();
+            if (stream.consumer() != null) {
+                stream.consumer().onSupplyChanged();
             }
         }
     }
@@ -131,15 +156,15 @@ public final class QueueBridges {
         QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {})
                 .newConsumer(queue, "in-doubt", null, ConnectionIdentity.named("link"));
         holder.end();
-        for (int level = 0; level < queue.ready.levels() && !transfers.isEmpty(); level++) {
-            for (var each : queue.ready.findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
+        for (int level = 0; level < queue.ready().levels() && !transfers.isEmpty(); level++) {
+            for (var each : queue.ready().findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
                 dispatcher.deliverPaged(pager.extract(level, each.getKey(), each.getValue()), holder);
             }
         }
     }
 
     private void hold(RecoveredTransfers transfers, QueueEntry entry) {
-        RecoveredTransfers.InDoubt transfer = requireNonNull(transfers.at(entry.position));
+        RecoveredTransfers.InDoubt transfer = requireNonNull(transfers.at(entry.position()));
         stream(transfer.link(), transfer.peerNode()).addInDoubt(transfer.number(), entry);
     }
 }

@@ -92,7 +92,7 @@ public final class SupplyTracker {
         draining = drain;
         paused = pause;
         open &= !pause;
-        queue.mayHaveEarly = !drain;
+        queue.setMayHaveEarly(!drain);
         updateLinks.run();
         evaluate();
     }
@@ -109,23 +109,23 @@ public final class SupplyTracker {
     }
 
     private boolean isUnattended() {
-        return !queue.consumers.hasLocal();
+        return !queue.consumers().hasLocal();
     }
 
     private void evaluate() {
         if (queue.isRemoved()) {
             return;
         }
-        boolean waiting = queue.ready.size() > 0 || draining && queue.scheduledCount() > 0;
+        boolean waiting = queue.ready().size() > 0 || draining && queue.scheduledCount() > 0;
         surplus = waiting && (surplus || isUnattended() || draining);
         if (surplus) {
             announce();
-            if (!measuring && queue.consumers.size() > queue.consumers.sizeWithoutShards()) {
+            if (!measuring && queue.consumers().size() > queue.consumers().sizeWithoutShards()) {
                 measuring = true;
                 queue.loop().schedule(AGE_NANOS, this::measureAge);
             }
         } else if (waitTimer == null && !isUnattended()) {
-            long[] ends = queue.ready.nextSequences();
+            long[] ends = queue.ready().nextSequences();
             waitTimer = queue.loop().schedule(WAIT_NANOS, () -> afterWait(ends));
         }
         boolean next = !paused && (draining || isUnattended() || surplus);
@@ -133,7 +133,7 @@ public final class SupplyTracker {
             open = next;
             updateLinks.run();
         }
-        if (draining && queue.ready.size() == 0 && queue.scheduledCount() > 0 && movableAtOnce() > 0) {
+        if (draining && queue.ready().size() == 0 && queue.scheduledCount() > 0 && movableAtOnce() > 0) {
             releaseScheduled.accept(movableAtOnce());
         }
     }
@@ -142,7 +142,7 @@ public final class SupplyTracker {
     private void measureAge() {
         measuring = false;
         if (ages == null) {
-            ages = new OldestMessageAge(queue.ready, queue.loop(), queue.journal);
+            ages = new OldestMessageAge(queue.ready(), queue.loop(), queue.journal());
         }
         oldestMillis = surplus ? ages.oldestReadyMillis() : Long.MAX_VALUE;
         updateLinks.run();
@@ -153,11 +153,11 @@ public final class SupplyTracker {
      * drop them, and a bridge would deliver them before their time.
      */
     private int movableAtOnce() {
-        if (queue.consumers.sizeWithoutShards() > 0) {
+        if (queue.consumers().sizeWithoutShards() > 0) {
             return 0;
         }
-        long credit = queue.consumers.all().stream()
-                .filter(each -> each.linkRule != null)
+        long credit = queue.consumers().all().stream()
+                .filter(each -> each.linkRule() != null)
                 .mapToLong(each -> each.freeCredit(1))
                 .sum();
         QueueOptions options = queue.options();
@@ -169,10 +169,10 @@ public final class SupplyTracker {
     private void afterWait(long[] ends) {
         waitTimer = null;
         for (int level = 0; level < ends.length; level++) {
-            surplus |= queue.ready.first(level) instanceof QueueEntry first && first.sequence < ends[level]
-                    || queue.ready.hasPaged(level) && queue.ready.paged(level).firstSequence() < ends[level];
+            surplus |= queue.ready().first(level) instanceof QueueEntry first && first.sequence() < ends[level]
+                    || queue.ready().hasPaged(level) && queue.ready().paged(level).firstSequence() < ends[level];
         }
-        if (queue.ready.size() > 0) {
+        if (queue.ready().size() > 0) {
             evaluate();
         }
     }
