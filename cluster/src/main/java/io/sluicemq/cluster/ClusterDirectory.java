@@ -1,7 +1,13 @@
 package io.sluicemq.cluster;
 
 import io.sluicemq.cluster.storage.MemberFiles;
+import io.sluicemq.store.disk.FileSystemDisk;
+import io.sluicemq.store.replica.CorruptReplicaException;
+import io.sluicemq.store.replica.Replica;
+import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.OptionalInt;
 
 /** Inspects a data directory without loading Ratis. */
 public final class ClusterDirectory {
@@ -10,5 +16,21 @@ public final class ClusterDirectory {
     /** Returns whether the directory belongs to a cluster, even if its files are corrupt. */
     public static boolean isMember(Path data) {
         return new MemberFiles(data).hasClusterState();
+    }
+
+    /**
+     * Returns the record version of a member's cluster as of the member's last marker. It writes nothing.
+     *
+     * @return empty if the directory has no intact marker with documents
+     */
+    public static OptionalInt recordVersion(Path data) throws IOException {
+        MemberFiles files = new MemberFiles(data);
+        try {
+            Map<String, byte[]> documents =
+                    files.hasMarker() ? Replica.storedDocuments(new FileSystemDisk(files.cluster())) : Map.of();
+            return documents.isEmpty() ? OptionalInt.empty() : OptionalInt.of(ClusterRecordVersion.of(documents));
+        } catch (CorruptReplicaException e) {
+            return OptionalInt.empty(); // the node reports the corruption when it starts, and copies a peer's files
+        }
     }
 }

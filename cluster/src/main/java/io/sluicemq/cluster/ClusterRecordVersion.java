@@ -1,13 +1,10 @@
 package io.sluicemq.cluster;
 
 import io.sluicemq.store.disk.RecordVersion;
-import io.sluicemq.store.replica.Epoch;
-import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.replica.Replica;
 import java.nio.ByteBuffer;
+import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,29 +18,15 @@ final class ClusterRecordVersion {
 
     /** Returns the version as far as the replica has applied it. */
     static int of(@Nullable Replica replica) {
-        byte[] stored = replica == null ? null : replica.documents().get(DOCUMENT);
-        return stored == null ? RecordVersion.V1.number() : ByteBuffer.wrap(stored).getInt();
+        return replica == null ? RecordVersion.OLDEST.number() : of(replica.documents());
     }
 
-    /**
-     * Raises a version that this build cannot write, before the epoch's first record. A member that cannot read the
-     * result then stops, instead of failing when it becomes the leader.
-     */
-    static CompletableFuture<Epoch> makeWritable(Epoch epoch, int readable) {
-        int oldest = Math.min(readable, RecordVersion.OLDEST_WRITABLE.number());
-        if (epoch.disk().recordVersion() >= oldest) {
-            return CompletableFuture.completedFuture(epoch);
+    /** A node that is still joining has no documents. Clusters of version 1 had only the other documents. */
+    static int of(Map<String, byte[]> documents) {
+        if (documents.get(DOCUMENT) instanceof byte[] stored) {
+            return ByteBuffer.wrap(stored).getInt();
         }
-        // The caller's thread applies the change, so it must not wait for it.
-        return CompletableFuture.supplyAsync(() -> {
-            try {
-                epoch.putDocument(DOCUMENT, encode(oldest));
-                return epoch;
-            } catch (EpochEndedException e) {
-                epoch.close();
-                throw new CompletionException(e);
-            }
-        }, Thread.ofPlatform().daemon().name("sluicemq-record-version")::start);
+        return documents.isEmpty() ? RecordVersion.OLDEST.number() : 1;
     }
 
     static byte[] encode(int version) {
@@ -52,6 +35,9 @@ final class ClusterRecordVersion {
 
     /** Returns why a node that reads versions up to {@code readable} cannot be a member, or empty if it can. */
     static Optional<String> objection(String node, int readable, int written) {
+        if (written < RecordVersion.OLDEST.number()) {
+            return Optional.of("the journal has record version " + written + ", which only unreleased builds read");
+        }
         return readable >= written
                 ? Optional.empty()
                 : Optional.of("the journal has record version " + written + ", but node " + node

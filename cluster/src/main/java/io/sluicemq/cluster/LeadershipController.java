@@ -97,8 +97,7 @@ final class LeadershipController {
             handoverNanos = System.nanoTime();
         } else if (beginning == null && liveEpoch() == null && now - beginNanos >= EPOCH_BACK_OFF_NANOS) {
             beginNanos = System.nanoTime();
-            beginning = raft.replica().beginEpoch(new LeaderLog(raft))
-                    .thenCompose(begun -> ClusterRecordVersion.makeWritable(begun, self.maxRecordVersion()));
+            beginning = raft.replica().beginEpoch(new LeaderLog(raft));
             beginning.thenRun(wakeUp);
         }
     }

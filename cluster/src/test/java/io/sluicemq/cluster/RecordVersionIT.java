@@ -18,30 +18,6 @@ class RecordVersionIT {
     private static final int NEXT = CURRENT + 1;
 
     @Test
-    void shouldRaiseAVersionThatTheLeaderCannotWriteAlthoughAnOlderMemberIsDown(@TempDir Path root) throws IOException {
-        int oldest = RecordVersion.OLDEST_WRITABLE.number();
-        try (var nodes = new LocalNodes(root, "a", "b", "c")) {
-            List<LocalNodes.Node> all = List.of(nodes.get("a"), nodes.get("b"), nodes.get("c"));
-            for (LocalNodes.Node node : all) {
-                node.maxRecordVersion = oldest - 1;
-                node.start();
-            }
-            all.getFirst().cluster.init();
-            assertThat(nodes.leader().epoch.disk().recordVersion()).isEqualTo(oldest - 1);
-            for (LocalNodes.Node node : all) {
-                node.crash();
-            }
-
-            for (LocalNodes.Node node : all.subList(0, 2)) {
-                node.maxRecordVersion = NEXT;
-                node.start();
-            }
-
-            assertThat(nodes.leader().epoch.disk().recordVersion()).isEqualTo(oldest);
-        }
-    }
-
-    @Test
     void shouldWriteANewVersionOnlyOnceAllMembersReadItAndThenRefuseOlderNodes(@TempDir Path root) throws IOException {
         try (var nodes = new LocalNodes(root, "a", "b", "c", "d")) {
             LocalNodes.Node a = nodes.get("a");

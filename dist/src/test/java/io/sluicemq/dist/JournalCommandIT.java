@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs {@code sluicemq journal} from the built archive on the golden journal of format 1. */
+/** Runs {@code sluicemq journal} from the built archive on the golden journal of format 3. */
 @Tag("full")
 class JournalCommandIT {
 
-    private static final Path GOLDEN = Path.of("../test/system/src/test/resources/io/sluicemq/crash/folder-1.zip");
+    private static final Path GOLDEN = Path.of("../test/system/src/test/resources/io/sluicemq/crash/directory-3.zip");
     private static final String FIRST_SEGMENT = "0000000000000000.log";
 
     @TempDir

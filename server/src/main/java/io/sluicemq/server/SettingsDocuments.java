@@ -34,7 +34,6 @@ import org.slf4j.LoggerFactory;
 final class SettingsDocuments {
     static final String SETTINGS = StoredSettings.FILE;
     static final String USERS = UserConfigKeys.DEFAULT_USERS_FILE;
-    static final String EARLIER_SHARD_FILE = "shards.json";
     private static final String READINESS = "shard-readiness";
 
     private static final Logger LOG = LoggerFactory.getLogger(SettingsDocuments.class);
@@ -70,19 +69,10 @@ final class SettingsDocuments {
 
     /** Refuses, before anything is written, a data directory that this configuration would misread. */
     static void checkShardFiles(@Nullable Path data, boolean shard) {
-        if (data != null && Files.exists(data.resolve(EARLIER_SHARD_FILE))) {
-            throw earlierShard(data);
-        }
         if (data != null && !shard && Files.exists(data.resolve(LocalShard.FILE))) {
             throw new StartupException("data directory " + data + " belongs to a shard, but the configuration has no"
                     + " shards section; add it, or delete " + LocalShard.FILE + " to run this broker alone", null);
         }
-    }
-
-    static StartupException earlierShard(@Nullable Path data) {
-        return new StartupException("data directory " + data + " belongs to a shard of an earlier build ("
-                + EARLIER_SHARD_FILE + "); nothing was changed. Export its messages with that build, and import them"
-                + " into new shards", null);
     }
 
     /**

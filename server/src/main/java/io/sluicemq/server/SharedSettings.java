@@ -172,9 +172,6 @@ final class SharedSettings {
         if (settings == null) {
             return;
         }
-        if (all.containsKey(SettingsDocuments.EARLIER_SHARD_FILE)) {
-            throw SettingsDocuments.earlierShard(started.config().data());
-        }
         byte[] users = all.getOrDefault(SettingsDocuments.USERS, new byte[0]);
         if (started.shards() != null && all.get(LocalShard.FILE) instanceof byte[] shard) {
             load(LocalShard.parse(shard).catalog());

@@ -16,9 +16,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR2}, a
- * 32-bit length, the loopback and TLS flags, and four length-prefixed fields: connection name, address, certificate
- * subject and the relaying node. Two more, which earlier releases omit and skip, hold the listener's {@link LoginPolicy}.
- * The ID, the flag {@code closed} and the flag of the policy follow in the same way.
+ * 32-bit length, the loopback and TLS flags, and six length-prefixed fields: connection name, address, certificate
+ * subject, the relaying node, and the anonymous user and mechanisms of the listener's {@link LoginPolicy}. The ID, the
+ * flag {@code closed} and the flag of the policy follow. A reader skips further bytes, which a later release may add.
  *
  * @param connection the name of the client's connection to the follower
  * @param id a random number that identifies the relayed connection
@@ -84,23 +84,17 @@ public record RelayHeader(
             ByteBuf subject = readField(fields);
             X500Principal certificate = subject.isReadable() ? new X500Principal(ByteBufUtil.getBytes(subject)) : null;
             var entryPoint = new EntryPoint(readField(fields).toString(StandardCharsets.UTF_8), tls);
-            LoginPolicy names = fields.isReadable() ? readPolicy(fields) : LoginPolicy.DEFAULT;
-            long id = fields.isReadable() ? fields.readLong() : 0;
-            boolean closed = fields.isReadable() && fields.readBoolean();
-            var policy = new LoginPolicy(names.anonymousUser(), names.mechanisms(),
-                    fields.isReadable() && fields.readBoolean());
+            String user = readField(fields).toString(StandardCharsets.UTF_8);
+            String mechanisms = readField(fields).toString(StandardCharsets.UTF_8);
+            long id = fields.readLong();
+            boolean closed = fields.readBoolean();
+            var policy = new LoginPolicy(user.isEmpty() ? null : user,
+                    mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")), fields.readBoolean());
             return new RelayHeader(
                     connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint, id, closed);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
             throw new IOException("malformed field", e);
         }
-    }
-
-    private static LoginPolicy readPolicy(ByteBuf fields) {
-        String user = readField(fields).toString(StandardCharsets.UTF_8);
-        String mechanisms = readField(fields).toString(StandardCharsets.UTF_8);
-        return new LoginPolicy(
-                user.isEmpty() ? null : user, mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")), false);
     }
 
     /** Reads what {@link #writeField} has written, without copying it. */

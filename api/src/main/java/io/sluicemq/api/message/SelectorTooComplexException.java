@@ -15,7 +15,7 @@ public final class SelectorTooComplexException extends IllegalArgumentException 
         this.selector = selector;
     }
 
-    /** Returns a parser that accepts such selectors, because an earlier version may have stored them. */
+    /** Returns a parser that accepts such selectors, so that a stored one does not prevent recovery. */
     public static @Nullable Function<String, @Nullable MessageFilter> ignoredBy(
             @Nullable Function<String, @Nullable MessageFilter> parser) {
         if (parser == null) {

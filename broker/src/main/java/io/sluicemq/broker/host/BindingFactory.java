@@ -65,7 +65,7 @@ final class BindingFactory {
         return of(spec, RoutingArguments.of(arguments).withFilter(filter));
     }
 
-    /** Earlier versions stored selectors without parsing them. An invalid one keeps matching every message. */
+    /** A stored selector that this broker cannot parse must not prevent recovery, so it matches every message. */
     static Binding restore(TopologyRecord.Bound stored, @Nullable Function<String, @Nullable MessageFilter> selectors) {
         BindingSpec spec = stored.toSpec();
         try {

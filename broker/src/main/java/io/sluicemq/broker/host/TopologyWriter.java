@@ -604,7 +604,7 @@ public final class TopologyWriter {
                 holderOf(each.declaredBy(), each.spec())),
                 host.queueHost(context.loop().index()));
         queue.configure(host.settings());
-        return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));
+        return new QueueProxy(queue, context, each.declaredBy(), each.ownership());
     }
 
     /** Removes a deleted queue from the table, unless a new queue already has its name. */

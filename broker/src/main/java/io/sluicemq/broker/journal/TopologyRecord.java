@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  *
  *  With the flag 8, records 3, 5 and 7 end with declaredBy(text), the user to whom their memory is charged.
  *
- *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
+ *  ownership  16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy; 0 only for a queue
+ *             that a journal repair has created, which is ordinary
  *  text       bytes(varint) UTF-8
  *  arguments  the map of {@link ArgumentCodec}
  * </pre>
@@ -51,10 +52,10 @@ public sealed interface TopologyRecord {
     /** The flag bits that hold a queue's {@link Ownership}. A temporary queue is never journaled. */
     int OWNERSHIP = 112;
 
-    /**
-     * @param declaredBy the declaring user; null in records from older versions
-     * @param ownership null in records from older versions
-     */
+    /** The prefix of the queues that a journal repair creates. */
+    String LOST_AND_FOUND = "lost+found.";
+
+    /** @param declaredBy the declaring user, or null if there is none */
     record QueueDeclared(
             String host,
             long id,
@@ -64,17 +65,17 @@ public sealed interface TopologyRecord {
             boolean autoDelete,
             @Nullable String declaredBy,
             Map<String, @Nullable Object> arguments,
-            @Nullable Ownership ownership)
+            Ownership ownership)
             implements TopologyRecord {
 
-        /** Creates a record without ownership. */
+        /** Creates the record of an ordinary queue. */
         public QueueDeclared(String host, long id, String name, boolean durable, boolean exclusive, boolean autoDelete,
                 @Nullable String declaredBy, Map<String, @Nullable Object> arguments) {
-            this(host, id, name, durable, exclusive, autoDelete, declaredBy, arguments, null);
+            this(host, id, name, durable, exclusive, autoDelete, declaredBy, arguments, Ownership.ORDINARY);
         }
 
         public static QueueDeclared of(
-                String host, long id, QueueSpec spec, @Nullable String declaredBy, @Nullable Ownership ownership) {
+                String host, long id, QueueSpec spec, @Nullable String declaredBy, Ownership ownership) {
             return new QueueDeclared(
                     host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), declaredBy,
                     spec.arguments(), ownership);
@@ -226,8 +227,8 @@ public sealed interface TopologyRecord {
         return (first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0);
     }
 
-    private static int flags(@Nullable Ownership ownership) {
-        return ownership == null ? 0 : switch (ownership.kind()) {
+    private static int flags(Ownership ownership) {
+        return switch (ownership.kind()) {
             case ORDINARY -> 16;
             case INTERNAL -> 32;
             case SUBSCRIPTION -> ownership.user() == null ? 48 : 64;
@@ -257,7 +258,7 @@ public sealed interface TopologyRecord {
                         readUser(in, types));
             }
             case 9 -> new QueuePaused(NumberCodec.readLong(in), readFlags(in, 1) != 0);
-            case 10, 11 -> throw MalformedRecordException.ofEarlierShard();
+            case 10, 11 -> throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {
@@ -273,7 +274,12 @@ public sealed interface TopologyRecord {
         String name = NumberCodec.readText(in);
         String declaredBy = readUser(in, flags);
         Ownership ownership = switch (flags & OWNERSHIP) {
-            case 0 -> null;
+            case 0 -> {
+                if (!name.startsWith(LOST_AND_FOUND)) {
+                    throw MalformedRecordException.ofUnreleasedBuild("a queue without a recorded owner");
+                }
+                yield Ownership.ORDINARY;
+            }
             case 16 -> Ownership.ORDINARY;
             case 32 -> Ownership.INTERNAL;
             case 48 -> Ownership.ADDRESS_QUEUE;

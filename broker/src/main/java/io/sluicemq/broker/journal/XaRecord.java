@@ -47,7 +47,7 @@ public sealed interface XaRecord {
     /**
      * Replaces the state of a branch.
      *
-     * @param directReplies the number of messages for direct reply-to addresses; older versions skip it
+     * @param directReplies the number of messages for direct reply-to addresses
      */
     record Branch(long branch, State state, long startedMillis, String host, XaId xid, String user, int directReplies)
             implements XaRecord {

@@ -128,6 +128,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     int type = chunk.get();
                     record(position, type, chunk.slice().order(chunk.order()));
                 }
+                case CheckpointChunkType.RETIRED_ENTRIES ->
+                    throw MalformedRecordException.ofUnreleasedBuild("record version 1");
                 default -> throw new MalformedRecordException("unknown checkpoint chunk type");
             }
         });
@@ -220,7 +222,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         duplicateIds.restore(MessageRecord.duplicateId(payload));
         StreamSequence sequence = MessageRecord.sequence(payload);
         if (sequence != null && sequence.streamId() < 0) {
-            throw MalformedRecordException.ofEarlierShard();
+            throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
         } else if (sequence != null) {
             marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
             valuesOf(sequence.streamId()).put(SessionRecord.received(sequence.number()), 0L);
@@ -296,7 +298,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         switch (record) {
             // A checkpoint named a negative stream ID in this way.
             case BridgeRecord.Transfers transfers when transfers.link().startsWith(BridgeConsumerSpec.COPY_PREFIX) ->
-                throw MalformedRecordException.ofEarlierShard();
+                throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
             case BridgeRecord.Transfers transfers -> {
                 if (queues.get(transfers.queueId()) instanceof RecoveredQueue queue) {
                     queue.messages().onTransfers(transfers);

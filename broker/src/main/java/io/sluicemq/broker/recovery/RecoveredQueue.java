@@ -9,9 +9,9 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** A queue as replayed from the journal; {@code declaredBy} and {@code ownership} are null if not recorded. */
+/** A queue as replayed from the journal; {@code declaredBy} is null if no user has declared it. */
 public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable String declaredBy,
-        @Nullable Ownership ownership, RecoveredMessages messages) {
+        Ownership ownership, RecoveredMessages messages) {
 
     /** Selectors are parsed later, when the queue is created and the parser is available. */
     static final Function<String, @Nullable MessageFilter> NO_FILTER_YET = text -> null;

@@ -30,8 +30,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RepairPlan {
 
-    private static final String LOST_AND_FOUND = "lost+found.";
-
     private final JournalSalvage salvage;
     private final List<ByteBuffer> chunks = new ArrayList<>();
     private final List<String> findings;
@@ -140,10 +138,11 @@ public final class RepairPlan {
 
     private void declareNew(String host, long id, String kind, String reason) {
         newQueues.put(id, reason);
-        declare(host, id, new QueueSpec(LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null, null);
+        declare(host, id, new QueueSpec(TopologyRecord.LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null,
+                Ownership.ORDINARY);
     }
 
-    private void declare(String host, long id, QueueSpec spec, @Nullable String user, @Nullable Ownership ownership) {
+    private void declare(String host, long id, QueueSpec spec, @Nullable String user, Ownership ownership) {
         byte[] record = TopologyRecord.QueueDeclared.of(host, id, spec, user, ownership).encode();
         chunks.add(chunk(JournalRecordType.TOPOLOGY, record.length).put(record).flip());
     }

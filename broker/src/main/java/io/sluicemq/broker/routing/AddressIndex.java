@@ -89,11 +89,6 @@ record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
                 && binding.arguments().isEmpty();
     }
 
-    /** Earlier versions bound an anycast queue to its address, and their journals and definitions have the binding. */
-    static boolean isObsolete(Binding binding, @Nullable Object queue) {
-        return specOf(queue) instanceof QueueSpec spec && isAnycastMember(spec) && subscribes(binding, spec);
-    }
-
     private AddressIndex<Q> updated(String name, int addedMembers, UnaryOperator<Address<Q>> change) {
         Address<Q> next = change.apply(byName.get(name).getOrElse(() -> Address.empty(name)));
         return new AddressIndex<>(

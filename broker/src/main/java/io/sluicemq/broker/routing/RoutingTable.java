@@ -476,7 +476,7 @@ public final class RoutingTable<Q> {
         if (error != null) {
             return new RoutingTableUpdateResult.Rejected<>(error);
         }
-        if (source.has(binding) || AddressIndex.isObsolete(binding, queue)) {
+        if (source.has(binding)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
         return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(

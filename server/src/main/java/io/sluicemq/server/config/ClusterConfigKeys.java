@@ -139,7 +139,7 @@ public final class ClusterConfigKeys {
             OptionType.INT,
             "Highest journal record version that this node accepts. Set it before an upgrade to keep a"
                     + " downgrade possible. Defaults to the newest that this release reads.")
-            .between(RecordVersion.OLDEST_WRITABLE.number(), RecordVersion.CURRENT.number())
+            .between(RecordVersion.OLDEST.number(), RecordVersion.CURRENT.number())
             .example("3");
 
     static final ConfigSection CLUSTER = new ConfigSection(

@@ -8,7 +8,6 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.server.config.format.ConfigException;
-import io.sluicemq.server.config.format.UnknownKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -43,7 +42,7 @@ public final class ConfigKeyExplainer {
                 List<String> full = new ArrayList<>();
                 collectBySuffix(ServerConfigKeys.ROOT, "", key, full);
                 throw new ConfigException(List.of(full.isEmpty()
-                        ? UnknownKeys.problem(LOCATION, path, words[i], section)
+                        ? ConfigProblem.unknownKey(LOCATION, path, words[i], section.keys())
                         : ConfigProblem.of(LOCATION, key,
                                 "incomplete key '" + key + "': use " + String.join(" or ", full))));
             }

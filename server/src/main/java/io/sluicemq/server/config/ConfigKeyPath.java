@@ -9,7 +9,6 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.server.config.format.UnknownKeys;
 import io.sluicemq.server.config.format.YamlConfigReader;
 import java.util.ArrayList;
 import java.util.List;
@@ -150,7 +149,7 @@ public final class ConfigKeyPath {
             PathSegment step = steps.get(at);
             Optional<ConfigEntry> found = section.find(step.word);
             if (step.bracketed || found.isEmpty()) {
-                problems.add(UnknownKeys.problem(location, prefix, step.word, section));
+                problems.add(ConfigProblem.unknownKey(location, prefix, step.word, section.keys()));
                 return null;
             }
             ConfigEntry entry = found.get();

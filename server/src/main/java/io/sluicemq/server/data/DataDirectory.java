@@ -1,6 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.disk.DurableFiles;
@@ -193,11 +194,12 @@ public final class DataDirectory implements AutoCloseable {
                         + " is corrupt: expected '" + FORMAT_TEXT + FORMAT + "'" + repairHint(path));
             }
             int format = Integer.parseInt(matcher.group(1));
-            if (format < 1 || format > FORMAT) {
+            if (format > FORMAT) {
                 throw new DataDirectoryException("data directory " + path + " has format " + format
-                        + ", but this version of SluiceMQ reads only formats 1 to " + FORMAT
+                        + ", but this version of SluiceMQ reads only formats up to " + FORMAT
                         + "; use the release that wrote it, or restore a backup");
             }
+            checkSupported(path, format);
             return true;
         }
         try (Stream<Path> files = Files.list(path)) {
@@ -213,6 +215,18 @@ public final class DataDirectory implements AutoCloseable {
             }
         }
         return false;
+    }
+
+    /** Refuses what only unreleased builds have written. Every command passes this check before it writes. */
+    static void checkSupported(Path path, int format) throws IOException, DataDirectoryException {
+        // A member's format file keeps the version with which the directory was created.
+        int version = ClusterDirectory.recordVersion(path).orElse(format);
+        if (version < RecordVersion.OLDEST.number()) {
+            throw DataDirectoryException.unsupported(path, "record version " + version);
+        }
+        if (Files.exists(path.resolve("shards.json"))) {
+            throw DataDirectoryException.unsupported(path, "a shard without a catalog");
+        }
     }
 
     private static String repairHint(Path path) throws IOException {

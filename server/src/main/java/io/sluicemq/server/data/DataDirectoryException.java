@@ -1,5 +1,8 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.broker.journal.MalformedRecordException;
+import java.nio.file.Path;
+
 /** Thrown when a data directory is unusable. The message is a single line. */
 public final class DataDirectoryException extends Exception {
 
@@ -23,6 +26,17 @@ public final class DataDirectoryException extends Exception {
 
     static DataDirectoryException inUse(String message) {
         return new DataDirectoryException(message, true);
+    }
+
+    /**
+     * Refuses a directory that only an unreleased build can use. Throw it before anything is written.
+     *
+     * @param contents what the directory has, such as {@code record version 2}
+     */
+    static DataDirectoryException unsupported(Path data, String contents) {
+        return new DataDirectoryException(
+                "data directory " + data + " has " + contents + ", which only unreleased builds"
+                        + " support; nothing was changed. " + MalformedRecordException.EXPORT_ADVICE);
     }
 
     /** Whether the directory is locked. The caller adds the remedy, which depends on the command. */

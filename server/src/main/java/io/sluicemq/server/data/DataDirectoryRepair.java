@@ -7,6 +7,7 @@ import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.JournalSalvage;
 import io.sluicemq.store.disk.DurableFiles;
+import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -66,13 +67,17 @@ public final class DataDirectoryRepair {
     }
 
     private boolean lockAndRepair(boolean dryRun) throws IOException, DataDirectoryException {
+        if (!DataDirectory.isFormatFileLost(data)) {
+            DataDirectory.checkFormat(data); // before the advice below, which changes the directory
+        }
         if (!dryRun && ClusterDirectory.isMember(data)) {
             throw new DataDirectoryException(data + " belongs to a cluster member, whose journal must equal the"
                     + " leader's; start the node to rebuild it or, if no other copy is left, move "
                     + data.resolve("cluster") + " away and repair the journal as a single broker's");
         }
         if (DataDirectory.isFormatFileLost(data)) {
-            JournalSalvage.scan(journal); // fails unless the directory holds a journal of this format
+            DataDirectory.checkSupported(data, RecordVersion.CURRENT.number());
+            RepairPlan.of(JournalSalvage.scan(journal), virtualHost); // fails unless this version reads the journal
             out.println("CORRUPT " + DataDirectory.FORMAT_FILE + ": missing or invalid; "
                     + (dryRun ? "would be restored" : "restored"));
             if (dryRun) {

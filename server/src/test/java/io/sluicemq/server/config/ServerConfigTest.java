@@ -546,12 +546,6 @@ class ServerConfigTest {
                 wrong("address-settings: [{match: a, dead-letter-address: amq.x}]",
                         "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue name, or a prefix or"
                                 + " suffix with one {name}, that does not begin with amq., or none"),
-                wrong("amqp10: {auto-create-queues: false}",
-                        "1:10: amqp10.auto-create-queues was renamed: use the top-level key 'auto-create-queues'"),
-                wrong("amqp10: {producer-window-size: 1MiB}",
-                        "1:10: amqp10.producer-window-size was renamed: use 'limits.producer-window-size'"),
-                wrong("users: [{max-suspended-links: 1, name: a, password: b}]",
-                        "1:10: users[0].max-suspended-links was removed: delete the key"),
                 wrong("limits: {producer-window-size: 1}",
                         "1:32: limits.producer-window-size is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
                                 + " 1KiB to 64MiB"),

@@ -53,23 +53,6 @@ class SharedConfigurationTest {
         assertThat(actual.limits().heartbeat()).hasSeconds(7);
     }
 
-    @Test
-    void shouldLoadStoredSettingsWithRemovedKeys() throws Exception {
-        StoredSettings stored = StoredSettings.parse("""
-                {"format": 1, "virtual-hosts": {}, "virtual-host-limits": {},
-                 "configuration": {"groups": [{"name": "staff", "max-suspended-links": "3"}],
-                                   "address-settings": [{"match": "a", "home-shard": "none"}]},
-                 "address-settings": {"b": {"home-shard": "none"},
-                                      "home-shard": {"home-shard": "none", "max-size-messages": "5"}}}""");
-        ConfigValues local = YamlConfigReader.read("", "local", ServerConfigKeys.ROOT, new ArrayList<>());
-
-        ServerConfig config =
-                SharedConfiguration.apply(stored.configuration(), local, ServerConfig.of(local, List.of()));
-
-        assertThat(config.accounts().groups()).hasSize(1);
-        assertThat(stored.addressSettings()).isEqualTo(Map.of("home-shard", Map.of("max-size-messages", "5")));
-    }
-
     @ParameterizedTest
     @ValueSource(strings = {"[]", ""})
     void shouldGrantNothingForEmptyPermissionsOnAnyNode(String empty) throws Exception {

@@ -77,32 +77,12 @@ class DataDirectoryIT {
     }
 
     @Test
-    void shouldRaiseTheFormatOnlyAfterRecovery() throws IOException {
-        Path data = temp.resolve("data");
-        Path config = Files.writeString(temp.resolve("broker.yaml"), """
-                storage: {segment-size: 1MiB}
-                virtual-hosts: [/, shop]
-                declarations: [{virtual-host: shop, queues: [{name: q}]}]
-                """);
-        SluiceMQ.builder().config(config).port(0).data(data).start().close();
-        String older = "sluicemq data folder, format 1\n";
-        Path format = Files.writeString(data.resolve("sluicemq.format"), older);
-
-        assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(data).start().close())
-                .hasMessageContaining("not listed in virtual-hosts");
-        assertThat(format).hasContent(older);
-
-        SluiceMQ.builder().config(config).port(0).data(data).start().close();
-        assertThat(format).hasContent(FORMAT);
-    }
-
-    @Test
     void shouldRejectNewerFormat() throws IOException {
         Files.writeString(temp.resolve("sluicemq.format"), "sluicemq data folder, format 99\n");
 
         assertThatThrownBy(() -> DataDirectory.open(temp))
                 .hasMessage("data directory " + temp
-                        + " has format 99, but this version of SluiceMQ reads only formats 1 to 3;"
+                        + " has format 99, but this version of SluiceMQ reads only formats up to 3;"
                         + " use the release that wrote it, or restore a backup");
 
         assertThat(contents(temp)).hasSize(1);

@@ -55,16 +55,6 @@ class UsersFileTest {
     }
 
     @Test
-    void shouldDropTheLimitThatOnlyEarlierVersionsHad() {
-        UsersFileContents stored = UsersFile.parse("""
-                users: [{name: ann, max-kept-links: 3}, {name: bob, max-suspended-links: 3, max-queues: 2}]
-                groups: [{name: staff, max-suspended-links: 3}]
-                """);
-
-        assertThat(UsersFile.text(stored)).contains("max-queues: 2", "staff").doesNotContain("-links");
-    }
-
-    @Test
     void shouldRoundTripUsers() throws Exception {
         UsersFileContents written = file.change(users -> users
                 .with(USER, List.of(user("ann")))

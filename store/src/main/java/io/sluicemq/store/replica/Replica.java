@@ -61,6 +61,7 @@ public final class Replica implements AutoCloseable {
         this.workers = workers;
         this.listener = listener;
         restore(ReplicaMarker.read(meta));
+        meta.syncDirectory(); // the process may have been killed directly after the marker's rename
         this.directory = new ReplicaDirectory(files, marker);
         this.scrubber = new ReplicaScrubber(directory, workers.nanoTime());
         this.markerDueNanos = workers.nanoTime();
@@ -71,6 +72,15 @@ public final class Replica implements AutoCloseable {
         documents = stored.documents();
         applied = stored.position();
         marker = stored;
+    }
+
+    /**
+     * Returns the documents as of the marker in {@code meta}, without opening the replica.
+     *
+     * @throws CorruptReplicaException if the marker is missing or corrupt
+     */
+    public static Map<String, byte[]> storedDocuments(Disk meta) throws IOException {
+        return ReplicaMarker.read(meta).documents();
     }
 
     /** Makes the journal in {@code files}, if any, the state at {@link LogPosition#NONE}. */

@@ -120,7 +120,6 @@ record ReplicaMarker(
             if (marker == null) {
                 throw new CorruptReplicaException("the replica marker in " + meta.location() + " is corrupt");
             }
-            meta.syncDirectory(); // the process may have been killed directly after the rename
             return marker;
         }
     }

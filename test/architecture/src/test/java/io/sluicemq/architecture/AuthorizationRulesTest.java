@@ -50,8 +50,8 @@ class AuthorizationRulesTest {
 
     @Test
     void shouldNoticeATestOfANamePrefix() {
-        assertThat(textTestsOf("io.sluicemq.broker.host.RecoveredOwnership"))
-                .anyMatch(name -> name.contains("SubscriptionQueueName.isDurable"));
+        assertThat(textTestsOf("io.sluicemq.broker.journal.TopologyRecord"))
+                .anyMatch(name -> name.contains("TopologyRecord.readQueue"));
     }
 
     @Test

@@ -24,7 +24,7 @@ import java.util.zip.ZipOutputStream;
  * keep the archives and tests of earlier versions:
  *
  * <pre>
- * java -cp … io.sluicemq.crash.GoldenDataDirectory test/system/src/test/resources/io/sluicemq/crash/folder-FORMAT.zip
+ * java -cp … io.sluicemq.crash.GoldenDataDirectory test/system/src/test/resources/io/sluicemq/crash/directory-FORMAT.zip
  * </pre>
  *
  * <p>One part is checkpointed by a graceful stop; the other follows the checkpoint and ends with a kill.
@@ -73,7 +73,7 @@ final class GoldenDataDirectory {
         try (BrokerProcess broker = BrokerProcess.serve(temp.resolve("broker.log"), options)) {
             afterCheckpoint(broker.port());
         }
-        pack(data, Path.of(arguments[0]));
+        DirectoryArchive.pack(data, List.of(""), Path.of(arguments[0]));
     }
 
     static Connection connect(int port, String virtualHost) throws IOException, TimeoutException {
@@ -237,32 +237,5 @@ final class GoldenDataDirectory {
 
     static byte[] text(String text) {
         return text.getBytes(java.nio.charset.StandardCharsets.UTF_8);
-    }
-
-    /** Everything but the lock file. */
-    private static void pack(Path data, Path archive) throws IOException {
-        try (ZipOutputStream zip = new ZipOutputStream(Files.newOutputStream(archive));
-                Stream<Path> files = Files.walk(data)) {
-            zip.setLevel(9);
-            for (Path file : files.filter(Files::isRegularFile).sorted().toList()) {
-                String name = data.relativize(file).toString();
-                if (!name.endsWith(".lock")) {
-                    zip.putNextEntry(new ZipEntry(name));
-                    zip.write(Files.readAllBytes(file));
-                    zip.closeEntry();
-                }
-            }
-        }
-        System.out.println(archive + ": " + Files.size(archive) + " bytes");
-    }
-
-    static void unpack(String archive, Path data) throws IOException {
-        try (ZipInputStream zip = new ZipInputStream(GoldenDataDirectory.class.getResourceAsStream(archive))) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Path file = data.resolve(entry.getName());
-                Files.createDirectories(file.getParent());
-                Files.write(file, zip.readAllBytes());
-            }
-        }
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.testkit.Checkout;
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -25,10 +26,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Every broker must read the format 1 data that {@link GoldenDataDirectory} wrote. Each test uses its own queues. */
+/** Every broker must read the format 3 data that {@link GoldenDataDirectory} wrote. Each test uses its own queues. */
 class GoldenDataDirectoryTest {
 
-    private static final String ARCHIVE = "folder-1.zip";
+    private static final Path ARCHIVE =
+            Checkout.root().resolve("test/system/src/test/resources/io/sluicemq/crash/directory-3.zip");
 
     @TempDir
     static Path temp;
@@ -41,7 +43,7 @@ class GoldenDataDirectoryTest {
     @BeforeAll
     static void start() throws Exception {
         Path data = temp.resolve("data");
-        GoldenDataDirectory.unpack(ARCHIVE, data);
+        DirectoryArchive.unpack(ARCHIVE, data);
         Path config = Files.writeString(temp.resolve("broker.yaml"), GoldenDataDirectory.CONFIG);
         broker = BrokerProcess.serve(temp.resolve("broker.log"), "--data", data.toString(), "--config",
                 config.toString());
@@ -73,14 +75,9 @@ class GoldenDataDirectoryTest {
     }
 
     @Test
-    void shouldRaiseTheFormatSoThatOlderReleasesRefuseTheDirectory() {
-        assertThat(temp.resolve("data/sluicemq.format")).hasContent("sluicemq data folder, format 3");
-    }
-
-    @Test
     void shouldPassJournalVerification() throws Exception {
         Path copy = temp.resolve("copy");
-        GoldenDataDirectory.unpack(ARCHIVE, copy);
+        DirectoryArchive.unpack(ARCHIVE, copy);
         Path output = temp.resolve("verify.txt");
         Process verify = new ProcessBuilder(BrokerJvm.command("journal", "verify", copy.toString()))
                 .redirectErrorStream(true)

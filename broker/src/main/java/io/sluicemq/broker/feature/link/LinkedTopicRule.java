@@ -90,7 +90,7 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
                 && table.routeStamp(exchange) != null && !host.rules().mayDivert(message);
     }
 
-    /** A message has no record if an earlier version stored it, or if it was queued before the link started. */
+    /** A message has no record if it was queued before the link started. */
     private Stream<Topic> reached(Message message) {
         return message.linkedTopics() instanceof List<String> recorded ? decode(recorded) : routed(message);
     }

@@ -325,7 +325,7 @@ final class AddressResolver {
         return rejectIf(session.producers().checkPublishAccess(exchange, key), callback);
     }
 
-    /** A queue that an earlier version created with such a name stays usable. */
+    /** An existing queue with such a name stays usable. */
     private @Nullable BrokerError unsupported(String name) {
         return operations.queueExists(name) ? null : Conventions.checkDestination(name, host.name());
     }

@@ -45,7 +45,7 @@ public final class QueueSections {
             }
         } else if (kind == QueueSnapshot.ENTRIES) {
             section.getShort();
-            IndexBlockCodec.decode(section, true, (position, share, _, _, _, _) -> out.retain(position, share));
+            IndexBlockCodec.decode(section, (position, share, _, _, _, _) -> out.retain(position, share));
         }
     }
 
@@ -100,7 +100,7 @@ public final class QueueSections {
         int blockAt = copy.putShort(section.getShort()).position();
         IndexBlockCodec block = new IndexBlockCodec();
         block.begin(copy);
-        IndexBlockCodec.decode(section, true, (position, share, headerBytes, bodyBytes, expires, _) -> {
+        IndexBlockCodec.decode(section, (position, share, headerBytes, bodyBytes, expires, _) -> {
             var entry = new PagedIndex.ResidentEntry(0, positions.require(position), share, headerBytes, bodyBytes,
                     expires);
             while (!entry.addTo(block)) {

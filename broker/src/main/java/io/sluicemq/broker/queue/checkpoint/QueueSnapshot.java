@@ -26,14 +26,13 @@ import org.jspecify.annotations.Nullable;
  * A point-in-time view of a queue's journaled messages, encoded as checkpoint sections on the queue's loop.
  *
  * <pre>
- *  section   = head | clock | entries | scheduled | older
+ *  section   = head | clock | entries | scheduled
  *  head      = 1 (u8) queue id (i64) delivered up to (i64) count (i32) count * { position (i64) failed deliveries (i32) }
  *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
  *  clock     = 40 (u8) queue id (i64) time (i64) offset from the wall clock (i64)    of the queue's {@link SteadyClock}
  *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
  *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
  *              body bytes (i32) expires at (i64) not before (i64) }    on the queue's clock; unordered
- *  older     = 2 (u8) queue id (i64) level (u16) a block in the older encoding, which is still read
  * </pre>
  *
  * The entries of a level are in queue order and may span several sections. If a level has index blocks,
@@ -42,7 +41,6 @@ import org.jspecify.annotations.Nullable;
 public final class QueueSnapshot {
 
     static final int HEAD = 1;
-    static final int ENTRIES_WITHOUT_HEADERS = 2;
     static final int ENTRIES = 6;
     static final int SCHEDULED = 7;
     static final int CLOCK = 40;

@@ -210,7 +210,6 @@ public final class RecoveredMessages {
         return kind == QueueSnapshot.HEAD || kind == IndexSection.KIND
                 || kind == QueueSnapshot.CLOCK
                 || kind == QueueSnapshot.ENTRIES
-                || kind == QueueSnapshot.ENTRIES_WITHOUT_HEADERS
                 || kind == QueueSnapshot.SCHEDULED;
     }
 
@@ -247,7 +246,7 @@ public final class RecoveredMessages {
         }
         int level = checked(section.getShort());
         IndexBlockCodec.decode(
-                section, kind == QueueSnapshot.ENTRIES, (position, share, headerBytes, bodyBytes, expires, message) -> {
+                section, (position, share, headerBytes, bodyBytes, expires, message) -> {
                     add(level, position, share, headerBytes, bodyBytes, expires);
                     if (position >= checkpoint) {
                         markPossibleDuplicate(position);

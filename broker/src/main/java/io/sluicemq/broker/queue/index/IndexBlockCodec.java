@@ -17,8 +17,8 @@ import java.nio.ByteBuffer;
  *  expires  expiresAtMillis - the previous expiry time (initially 0); such a group has one entry
  * </pre>
  *
- * <p>The older encoding, without headerBytes, is still read. Equal-sized messages are evenly spaced in the journal,
- * so any number of them forms one group. Instances are reusable and not thread-safe.
+ * <p>Equal-sized messages are evenly spaced in the journal, so any number of them forms one group.
+ * Instances are reusable and not thread-safe.
  */
 public final class IndexBlockCodec {
 
@@ -149,10 +149,9 @@ public final class IndexBlockCodec {
     /**
      * Consumes one block from {@code in} and visits its entries, with null messages.
      *
-     * @param headers false for the older encoding, whose header sizes are reported as 0
      * @throws MalformedRecordException if the block is malformed; earlier entries have been visited by then
      */
-    public static void decode(ByteBuffer in, boolean headers, PagedIndex.EntryVisitor out)
+    public static void decode(ByteBuffer in, PagedIndex.EntryVisitor out)
             throws MalformedRecordException {
         int remaining = NumberCodec.readInt(in);
         if (remaining < 0 || remaining > MAX_ENTRIES) {
@@ -174,7 +173,7 @@ public final class IndexBlockCodec {
             long delta = NumberCodec.unzigzag(NumberCodec.readVarint(in)) << 3;
             if ((tag & SAME_SIZES) == 0) {
                 share = NumberCodec.readVarint(in, Integer.MAX_VALUE);
-                headerBytes = headers ? NumberCodec.readVarint(in, Integer.MAX_VALUE) : 0;
+                headerBytes = NumberCodec.readVarint(in, Integer.MAX_VALUE);
                 bodyBytes = NumberCodec.readVarint(in, Integer.MAX_VALUE);
             }
             long expiry = QueueEntry.NEVER;

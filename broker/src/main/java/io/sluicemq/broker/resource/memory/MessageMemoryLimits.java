@@ -51,7 +51,7 @@ public record MessageMemoryLimits(long budgetBytes) {
         return alarmBytes() - alarmBytes() / 10;
     }
 
-    /** How far large messages on the heap may exceed the budget, such as those in records of version 1. */
+    /** How far large messages on the heap may exceed the budget. */
     long overshootBytes() {
         return budgetBytes / 8;
     }

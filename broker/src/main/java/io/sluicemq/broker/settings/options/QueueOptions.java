@@ -293,7 +293,7 @@ public record QueueOptions(
         return limit < 0 && in.has("x-delivery-limit") ? UNLIMITED_DELIVERIES : limit;
     }
 
-    /** Checks a client's declaration. Recovery does not, because earlier versions stored any value. */
+    /** Checks a client's declaration. Recovery does not, because a stored value must not prevent it. */
     public static void checkDeadLetterStrategy(QueueSpec spec, String virtualHost)
             throws InvalidQueueArgumentException {
         new ArgumentReader(spec.name(), virtualHost, spec.arguments())

@@ -319,7 +319,7 @@ class PagedIndexIT {
             remain = snapshot.encodeNext(block);
             block.flip();
             int before = entries.size();
-            IndexBlockCodec.decode(block, true, collector(entries));
+            IndexBlockCodec.decode(block, collector(entries));
             assertThat(block.hasRemaining()).isFalse();
             // A block before the last is empty only after more skipped entries than these tests generate.
             assertThat(entries.size() > before || !remain).isTrue();
@@ -328,11 +328,11 @@ class PagedIndexIT {
     }
 
     @Property(tries = 500)
-    void shouldDecodeOrRejectAnyBytes(@ForAll byte[] bytes, @ForAll boolean headers) {
+    void shouldDecodeOrRejectAnyBytes(@ForAll byte[] bytes) {
         int[] told = new int[1];
         try {
             IndexBlockCodec.decode(
-                    ByteBuffer.wrap(bytes), headers, (position, share, header, body, expiresAt, message) -> told[0]++);
+                    ByteBuffer.wrap(bytes), (position, share, header, body, expiresAt, message) -> told[0]++);
         } catch (MalformedRecordException refused) {
             assertThat(refused).hasMessageMatching(".+");
         }
@@ -353,7 +353,7 @@ class PagedIndexIT {
 
     private static boolean refused(ByteBuffer in) {
         try {
-            IndexBlockCodec.decode(in, true, (position, share, header, body, expiresAt, message) -> {});
+            IndexBlockCodec.decode(in, (position, share, header, body, expiresAt, message) -> {});
             return false;
         } catch (MalformedRecordException refused) {
             return true;

@@ -66,7 +66,7 @@ class PagedIndexTest {
             remain = snapshot.encodeNext(block.clear());
             assertThat(block.flip().remaining()).isLessThan(40);
             long before = sum[0];
-            IndexBlockCodec.decode(block, true, (position, share, header, bodyBytes, expiresAt, message) -> {
+            IndexBlockCodec.decode(block, (position, share, header, bodyBytes, expiresAt, message) -> {
                 assertThat(position == 1_000 + 128 * sum[0] && share == 128 && bodyBytes == 100).isTrue();
                 sum[0]++;
             });
@@ -87,7 +87,7 @@ class PagedIndexTest {
         assertThat(snapshot.encodeNext(blocks)).isFalse();
         List<Long> positions = new ArrayList<>();
         for (blocks.flip(); blocks.hasRemaining();) {
-            IndexBlockCodec.decode(blocks, true,
+            IndexBlockCodec.decode(blocks,
                     (position, share, header, bodyBytes, expiresAt, message) -> positions.add(position));
         }
         assertThat(positions).containsExactly(80L);
@@ -102,7 +102,7 @@ class PagedIndexTest {
         ByteBuffer block = ByteBuffer.allocate(100);
         assertThat(backlog.snapshot().encodeNext(block)).isFalse();
         List<Long> positions = new ArrayList<>();
-        IndexBlockCodec.decode(block.flip(), true,
+        IndexBlockCodec.decode(block.flip(),
                 (position, share, header, bodyBytes, expiresAt, message) -> positions.add(position));
         assertThat(positions).containsExactly(80L, 96L, 88L);
     }
@@ -122,17 +122,6 @@ class PagedIndexTest {
                         + "0a" + "24" // two more with those, at a distance of 18 * 8
                         + "07" + "01" + "80a0abfef962" // one that expires, 8 before
                         + "05" + "24" + "ac02" + "c801" + "8002" + "02"); // one with other sizes, a millisecond later
-    }
-
-    @Test
-    void shouldReadTheOlderEncodingWithoutHeaderSizes() throws MalformedRecordException {
-        byte[] bytes = HexFormat.of().parseHex("03000000" + "04" + "fa01" + "8c01" + "64" + "0a" + "24");
-        List<List<Long>> read = new ArrayList<>();
-        IndexBlockCodec.decode(
-                ByteBuffer.wrap(bytes), false, (position, share, header, body, expiresAt, message) -> read
-                        .add(List.of(position, (long) share, (long) header, (long) body)));
-        assertThat(read).containsExactly(
-                List.of(1_000L, 140L, 0L, 100L), List.of(1_144L, 140L, 0L, 100L), List.of(1_288L, 140L, 0L, 100L));
     }
 
     @Test
@@ -157,7 +146,7 @@ class PagedIndexTest {
     void shouldRejectAGroupLargerThanItsBlock() {
         byte[] bytes = HexFormat.of().parseHex("02000000" + "0c" + "02" + "01" + "01" + "01");
         assertThatThrownBy(() -> IndexBlockCodec.decode(
-                ByteBuffer.wrap(bytes), true, (position, share, header, bodyBytes, expiresAt, message) -> {}))
+                ByteBuffer.wrap(bytes), (position, share, header, bodyBytes, expiresAt, message) -> {}))
                 .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("invalid index block group: 3 entries, 2 remaining");
     }

@@ -186,7 +186,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
             return FOREIGN.convert(message);
         }
         StompHeader header = INSTANCE.view(message.header());
-        // An import or an earlier release has validated only JMSXUserID.
+        // An import has validated only JMSXUserID.
         header.headers().computeIfPresent(USER_ID, (_, _) -> header.headers().get(JmsRules.USER_ID));
         if (!message.deaths().isEmpty()) {
             header.headers().remove("expires"); // a dead letter no longer expires

@@ -137,7 +137,7 @@ public final class YamlConfigReader {
             ConfigLocation location = location(tuple.getKeyNode());
             Optional<ConfigEntry> entry = section.find(key);
             if (entry.isEmpty()) {
-                problems.add(UnknownKeys.problem(location, prefix, key, section));
+                problems.add(ConfigProblem.unknownKey(location, prefix, key, section.keys()));
                 continue;
             }
             readEntry(tuple.getValueNode(), path(prefix, entry.get().key()), entry.get(), settings, location);

@@ -7,7 +7,6 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
-import io.sluicemq.server.config.format.UnknownKeys;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,7 +26,7 @@ import tools.jackson.databind.node.ObjectNode;
  * @param configuration the {@link SharedConfiguration} that the other components override
  * @param addressSettings values by pattern and configuration key
  * @param virtualHostLimits values by virtual host and configuration key
- * @param linkParameters written only if there are any, because earlier versions reject the field
+ * @param linkParameters written only if there are any
  */
 public record StoredSettings(
         int format,
@@ -60,16 +59,7 @@ public record StoredSettings(
                 throw new IllegalArgumentException(
                         "expected format " + FORMAT + ", found '" + json.path("format") + "'");
             }
-            UnknownKeys.REMOVED.forEach(removed -> {
-                for (JsonNode parent : List.of(json.path("configuration"), json)) {
-                    JsonNode entries = parent.path(removed.list());
-                    entries.forEach(entry -> entry.asObject().remove(removed.key()));
-                    if (entries instanceof ObjectNode overrides) {
-                        overrides.removeIf(JsonNode::isEmpty);
-                    }
-                }
-            });
-            // Earlier versions did not write these fields.
+            // These fields are optional.
             json.withArrayProperty("policies");
             json.withArrayProperty("link-parameters");
             json.path("virtual-hosts").forEach(host -> {

@@ -232,13 +232,6 @@ public final class UserConfigKeys {
     public static final Option<String> STORED_TAGS =
             Option.of("tags", OptionType.STRING, "Comma-separated labels that the HTTP API reports.");
 
-    /** Earlier versions stored this key and the next one. The file loses them when it is next written. */
-    private static final Option<Long> STORED_MAX_KEPT_LINKS =
-            Option.of("max-kept-links", OptionType.LONG.orNone(Quota.UNLIMITED), "Obsolete.");
-
-    private static final Option<Long> STORED_MAX_SUSPENDED_LINKS =
-            Option.of("max-suspended-links", STORED_MAX_KEPT_LINKS.type(), "Obsolete.");
-
     public static final ConfigSectionList STORED_USERS = new ConfigSectionList(
             "users",
             "Stored users.",
@@ -247,8 +240,7 @@ public final class UserConfigKeys {
                     STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
-                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE,
-                    STORED_MAX_SUSPENDED_LINKS, STORED_MAX_KEPT_LINKS));
+                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE));
 
     public static final ConfigSectionList STORED_GROUPS = new ConfigSectionList(
             "groups",
@@ -256,8 +248,7 @@ public final class UserConfigKeys {
             USER_NAME,
             new ConfigSection("GROUP", "One group.", USER_NAME, USER_LINK, USER_ROLE, USER_PERMISSIONS,
                     USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
-                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE,
-                    STORED_MAX_SUSPENDED_LINKS));
+                    USER_MAX_PUBLISH_RATE, USER_MAX_PUBLISH_BYTE_RATE));
 
     public static final Option<String> DECOY_SECRET = Option.of(
             "decoy-secret",

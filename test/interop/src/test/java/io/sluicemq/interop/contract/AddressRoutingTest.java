@@ -18,8 +18,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.zip.ZipEntry;
-import java.util.zip.ZipInputStream;
 import org.apache.activemq.artemis.api.core.SimpleString;
 import org.apache.activemq.artemis.api.core.client.ClientSession;
 import org.apache.qpid.protonj2.client.Message;
@@ -343,36 +341,5 @@ class AddressRoutingTest {
             subscriber.close();
             ContractFixture.eventually(() -> clients.http("GET", "addresses/%2F/quiet/routing", "", 404));
         }
-    }
-
-    /**
-     * The last version without addresses wrote the archive. Its clients created the Core queues {@code news::archive},
-     * {@code jobs::jobs.in} and the filtered {@code sales::sales.eu} and {@code sales::sales.us}, subscribed durably to
-     * {@code news} and {@code events}, sent "old" to both and to {@code jobs.in}, and declared the exchange
-     * {@code events}.
-     */
-    @Test
-    void shouldLoadTheSubscriptionsOfAnEarlierVersion() throws Exception {
-        try (ZipInputStream zip = new ZipInputStream(getClass().getResourceAsStream("subscriptions-1.zip"))) {
-            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
-                Path file = dir.resolve("data").resolve(entry.getName());
-                Files.createDirectories(file.getParent());
-                Files.copy(zip, file);
-            }
-        }
-        start("");
-
-        clients.session(QPID_JMS).send(topic("jobs"), "not for anycast queues");
-        for (String address : List.of("news", "events", "jobs")) {
-            clients.sendWithoutType(address, "new");
-        }
-        send(clients.core(), "sales", null, "new", Map.of("region", "us"));
-
-        ContractSession billing = clients.connect(QPID_JMS, "billing").session();
-        billing.subscribeDurably(topic("news"), "audit").take("old", "new");
-        billing.subscribeDurably(topic("events"), "events").take("old", "new");
-        billing.consume(queue("archive")).take("old", "new");
-        billing.consume(queue("jobs")).take("old", "new");
-        assertThat(clients.counts("sales.eu", "sales.us")).containsExactly(0L, 1L);
     }
 }

@@ -256,9 +256,6 @@ class ShardRecoveryTest {
 
         assertThatThrownBy(() -> shards.launch("b", shards.config("c"))).hasMessageContaining("belongs to shard b");
         assertThatThrownBy(() -> shards.launch("b", shards.yaml)).hasMessageContaining("has no shards section");
-        Files.writeString(Files.createDirectory(shards.data("old")).resolve("shards.json"), "{}");
-        assertThatThrownBy(() -> shards.launch("old", shards.config("b"))).hasMessageContaining("an earlier build");
-        assertThat(shards.data("old").toFile().list()).containsExactly("shards.json");
     }
 
     @Test

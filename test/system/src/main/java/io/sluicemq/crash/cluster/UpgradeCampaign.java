@@ -5,6 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.testkit.Checkout;
+import io.sluicemq.crash.DirectoryArchive;
+import tools.jackson.databind.json.JsonMapper;
+import java.util.regex.Pattern;
+import java.util.Map;
+import java.util.Locale;
 import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
@@ -14,7 +20,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine;
@@ -31,20 +36,30 @@ public final class UpgradeCampaign implements Callable<Integer> {
         /** Also rolls back to the backup. */
         SINGLE_STOP,
         SINGLE_KILL,
+        /** Upgrades a backup instead of the directory. */
+        SINGLE_BACKUP,
+        /** The second shard holds a virtual host that has moved to it. */
+        SHARDS_KILL,
         CLUSTER_STOP,
         CLUSTER_KILL,
         CLUSTER_ROLLING
     }
 
     private static final String SINGLE = "single";
+    private static final String SECOND = "second";
     private static final String FORMAT_FILE = "sluicemq.format";
 
-    /** Parts of {@link UpgradeWorkload#CONFIG}, and their form in the snapshots before the first release. */
-    private static final Map<String, String> SNAPSHOT_KEYS = Map.of(
-            "auto-create-queues: false\nlimits: {producer-window-size: 128KiB, ",
-            "amqp10: {auto-create-queues: false, producer-window-size: 128KiB}\nlimits: {",
-            "role: administrator}", "role: administrator, max-suspended-links: 5}",
-            "max-delivery-attempts: 7}", "max-delivery-attempts: 7, home-shard: none}");
+    /** The arguments are the name of the shard and the ports of both. */
+    private static final String SHARDS = """
+            shards:
+              name: %s
+              secret: the secret of the upgrade campaign
+              members: [{name: single, urls: ["amqp://127.0.0.1:%d"]}, {name: second, urls: ["amqp://127.0.0.1:%d"]}]
+            """;
+
+    /** The scenarios whose directories the repository keeps, with a backlog that keeps their archives small. */
+    static final Map<UpgradeScenario, Integer> SAVED_BACKLOGS = Map.of(UpgradeScenario.SINGLE_KILL, 20_000,
+            UpgradeScenario.SINGLE_BACKUP, 200, UpgradeScenario.SHARDS_KILL, 200, UpgradeScenario.CLUSTER_KILL, 200);
 
     @Option(names = "--from", required = true, paramLabel = "DIR",
             description = "The unpacked archive of the older release.")
@@ -57,6 +72,10 @@ public final class UpgradeCampaign implements Callable<Integer> {
     @Option(names = "--backlog", defaultValue = "100000",
             description = "Messages in each of the two long queues (default: ${DEFAULT-VALUE}).")
     private int backlog;
+
+    @Option(names = "--save",
+            description = "Replaces the archives of BaselineUpgradeTest with the older release's directories.")
+    private boolean save;
 
     public static void main(String[] arguments) {
         System.exit(
@@ -71,9 +90,19 @@ public final class UpgradeCampaign implements Callable<Integer> {
         }
         int exitCode = 0;
         for (UpgradeScenario scenario : scenarios) {
+            if (save && !SAVED_BACKLOGS.containsKey(scenario)) {
+                continue;
+            }
             Path directory = Files.createTempDirectory("sluicemq-upgrade-");
             try (var processes = ClusterProcesses.direct(directory, Duration.ofSeconds(5))) {
-                new UpgradeRun(scenario, processes, directory.resolve("backup")).run();
+                var run = new UpgradeRun(scenario, processes, directory, save ? SAVED_BACKLOGS.get(scenario) : backlog);
+                List<String> older = List.of("env", "SLUICEMQ_JAVA_HOME=" + System.getProperty("java.home"),
+                        "SLUICEMQ_JAVA_OPTS=-Xmx256m " + ChildJvm.QUICK_JIT, release.resolve("bin/sluicemq").toString());
+                if (save) {
+                    run.save(older);
+                } else {
+                    run.run(older);
+                }
             } catch (Exception | AssertionError e) {
                 System.out.println(scenario + " FAILED; the data and logs are in " + directory);
                 e.printStackTrace(System.out);
@@ -86,30 +115,100 @@ public final class UpgradeCampaign implements Callable<Integer> {
         return exitCode;
     }
 
-    private final class UpgradeRun {
-        private final List<String> older = List.of("env", "SLUICEMQ_JAVA_HOME=" + System.getProperty("java.home"),
-                "SLUICEMQ_JAVA_OPTS=-Xmx256m " + ChildJvm.QUICK_JIT, release.resolve("bin/sluicemq").toString());
+    static final class UpgradeRun {
+        private static final String DEFINITIONS = "definitions.json";
+
         private final UpgradeScenario scenario;
         private final ClusterProcesses processes;
+        private final Path directory;
         private final Path backup;
         private final boolean clustered;
         private final List<String> nodes;
         private final String first;
         private final UpgradeWorkload workload;
 
-        UpgradeRun(UpgradeScenario scenario, ClusterProcesses processes, Path backup) {
+        /** @param directory the directory of {@code processes} */
+        UpgradeRun(UpgradeScenario scenario, ClusterProcesses processes, Path directory, int backlog)
+                throws IOException {
             this.scenario = scenario;
             this.processes = processes;
-            this.backup = backup;
-            clustered = scenario != UpgradeScenario.SINGLE_STOP && scenario != UpgradeScenario.SINGLE_KILL;
-            nodes = clustered ? processes.nodes : List.of(SINGLE);
+            this.directory = directory;
+            backup = directory.resolve("backup");
+            clustered = scenario.name().startsWith("CLUSTER");
+            nodes = clustered
+                    ? processes.nodes
+                    : scenario == UpgradeScenario.SHARDS_KILL ? List.of(SINGLE, SECOND) : List.of(SINGLE);
             first = nodes.getFirst();
-            processes.singleBrokers.put(SINGLE, 1);
+            processes.singleBrokers.putAll(Map.of(SINGLE, 1, SECOND, 2));
             workload = new UpgradeWorkload(processes, first, backlog);
+            configure();
         }
 
-        void run() throws Exception {
-            configure();
+        void run(List<String> older) throws Exception {
+            write(older);
+            processes.useCommand(BrokerJvm.command());
+            if (scenario == UpgradeScenario.CLUSTER_ROLLING) {
+                upgradeInTurn();
+            } else {
+                stop(older);
+            }
+            verify();
+            if (scenario == UpgradeScenario.SINGLE_STOP) {
+                rollBack(older);
+            }
+        }
+
+        void save(List<String> older) throws Exception {
+            write(older);
+            stop(older);
+            processes.kill(REMOTE);
+            Files.writeString(directory.resolve(DEFINITIONS), workload.expectedDefinitions().toString());
+            DirectoryArchive.pack(directory,
+                    Stream.concat(nodes.stream(), Stream.of(REMOTE, DEFINITIONS)).toList(), archive());
+        }
+
+        /** Upgrades the directories that {@link #save} has archived, including that of the linked broker. */
+        void runSaved() throws Exception {
+            DirectoryArchive.unpack(archive(), directory);
+            workload.expectDefinitions(JsonMapper.shared().readTree(directory.resolve(DEFINITIONS)));
+            if (scenario == UpgradeScenario.SHARDS_KILL) {
+                useCurrentPortsInCatalogs();
+            }
+            processes.useCommand(BrokerJvm.command());
+            processes.start(REMOTE);
+            verify();
+        }
+
+        private Path archive() {
+            return Checkout.root().resolve("test/system/src/test/resources/io/sluicemq/crash/cluster")
+                    .resolve(scenario.name().toLowerCase(Locale.ROOT).replace('_', '-') + "-3.zip");
+        }
+
+        private void useCurrentPortsInCatalogs() throws IOException {
+            Pattern address = Pattern.compile("127\\.0\\.0\\.1:(\\d+)");
+            for (String node : nodes) {
+                Path file = processes.data(node).resolve("catalog.json");
+                String text = Files.readString(file);
+                int lowest = address.matcher(text).results().mapToInt(each -> Integer.parseInt(each.group(1))).min()
+                        .orElseThrow();
+                Files.writeString(file, address.matcher(text).replaceAll(
+                        each -> "127.0.0.1:" + (Integer.parseInt(each.group(1)) - lowest + processes.port(SINGLE))));
+            }
+        }
+
+        private void configure() throws IOException {
+            String common = Files.readString(processes.config(REMOTE));
+            Files.writeString(processes.config(REMOTE), UpgradeWorkload.PEER_CONFIG, APPEND);
+            for (String node : nodes) {
+                Files.writeString(processes.config(node), (clustered ? Files.readString(processes.config(node)) : common)
+                        + UpgradeWorkload.CONFIG.formatted(processes.port(REMOTE))
+                        + (scenario == UpgradeScenario.SHARDS_KILL
+                                ? SHARDS.formatted(node, processes.port(SINGLE), processes.port(SECOND))
+                                : ""));
+            }
+        }
+
+        private void write(List<String> older) throws Exception {
             processes.useCommand(older);
             processes.start(REMOTE);
             start();
@@ -119,12 +218,48 @@ public final class UpgradeCampaign implements Callable<Integer> {
             awaitServing();
             workload.declare();
             workload.write(0);
+            if (scenario == UpgradeScenario.SHARDS_KILL) {
+                workload.moveShop(SINGLE);
+                workload.moveShop(SECOND);
+            }
             recover(); // so that one round is in a checkpoint and the other follows it
             workload.write(1);
-            workload.recordDefinitions();
+            workload.expectDefinitions(workload.readDefinitions());
+        }
 
-            String olderConfig = Files.readString(processes.config(first));
-            upgrade();
+        private void stop(List<String> older) throws Exception {
+            switch (scenario) {
+                case SINGLE_STOP, SINGLE_BACKUP -> {
+                    execute(0, BrokerJvm.command(), "config", "check", "--config", processes.config(SINGLE).toString());
+                    processes.stop(SINGLE);
+                    execute(0, older, "backup", "--data", processes.data(SINGLE).toString(), backup.toString());
+                    if (scenario == UpgradeScenario.SINGLE_BACKUP) {
+                        restore();
+                    }
+                }
+                case CLUSTER_STOP -> {
+                    for (String node : leaderLast()) {
+                        processes.stop(node);
+                    }
+                }
+                default -> nodes.forEach(processes::kill);
+            }
+        }
+
+        private void upgradeInTurn() throws Exception {
+            for (String node : leaderLast()) {
+                processes.await("node " + node + " can stop",
+                        () -> processes.admin(node, "can-stop", node).path("can_stop").asBoolean());
+                processes.stop(node);
+                processes.start(node);
+                awaitServing();
+                workload.verifyRoundTrip(node);
+            }
+        }
+
+        private void verify() throws Exception {
+            start();
+            awaitServing();
             workload.verifyDefinitions();
             workload.verifyBacklog(0);
             recover(); // now from the records of both releases
@@ -133,71 +268,20 @@ public final class UpgradeCampaign implements Callable<Integer> {
             workload.verifyMessages();
             workload.verifyLinks();
             processes.checkLogs();
-            if (scenario == UpgradeScenario.SINGLE_STOP) {
-                rollBack(olderConfig);
-            }
         }
 
-        private void configure() throws IOException {
-            String config = UpgradeWorkload.CONFIG.formatted(processes.port(REMOTE));
-            if (Files.readString(release.resolve("conf/sluicemq.schema.json")).contains("max-suspended-links")) {
-                for (var edit : SNAPSHOT_KEYS.entrySet()) {
-                    assertThat(config).contains(edit.getKey());
-                    config = config.replace(edit.getKey(), edit.getValue());
-                }
-            }
-            Files.copy(processes.config(REMOTE), processes.config(SINGLE));
-            Files.writeString(processes.config(REMOTE), UpgradeWorkload.PEER_CONFIG, APPEND);
-            for (String node : nodes) {
-                Files.writeString(processes.config(node), config, APPEND);
-            }
+        private void restore() throws IOException {
+            Files.move(processes.data(SINGLE), directory.resolve("replaced"));
+            Files.move(backup, processes.data(SINGLE));
         }
 
-        private void upgrade() throws Exception {
-            for (String node : nodes) {
-                String config = Files.readString(processes.config(node));
-                for (var edit : SNAPSHOT_KEYS.entrySet()) {
-                    config = config.replace(edit.getValue(), edit.getKey());
-                }
-                Files.writeString(processes.config(node), config);
-            }
-            processes.useCommand(BrokerJvm.command());
-            switch (scenario) {
-                case SINGLE_STOP -> {
-                    execute(0, BrokerJvm.command(), "config", "check", "--config", processes.config(SINGLE).toString());
-                    processes.stop(SINGLE);
-                    execute(0, older, "backup", "--data", processes.data(SINGLE).toString(), backup.toString());
-                }
-                case SINGLE_KILL, CLUSTER_KILL -> nodes.forEach(processes::kill);
-                case CLUSTER_STOP -> {
-                    for (String node : leaderLast()) {
-                        processes.stop(node);
-                    }
-                }
-                case CLUSTER_ROLLING -> {
-                    for (String node : leaderLast()) {
-                        processes.await("node " + node + " can stop",
-                                () -> processes.admin(node, "can-stop", node).path("can_stop").asBoolean());
-                        processes.stop(node);
-                        processes.start(node);
-                        awaitServing();
-                        workload.verifyRoundTrip(node);
-                    }
-                }
-            }
-            start();
-            awaitServing();
-        }
-
-        private void rollBack(String olderConfig) throws Exception {
+        private void rollBack(List<String> older) throws Exception {
             processes.stop(SINGLE);
             if (Files.mismatch(backup.resolve(FORMAT_FILE), processes.data(SINGLE).resolve(FORMAT_FILE)) >= 0) {
                 assertThat(execute(1, older, "serve", "--port", "0", "--data", processes.data(SINGLE).toString()))
                         .contains("has format");
             }
-            Files.move(processes.data(SINGLE), backup.resolveSibling("upgraded"));
-            Files.move(backup, processes.data(SINGLE));
-            Files.writeString(processes.config(SINGLE), olderConfig);
+            restore();
             processes.useCommand(older);
             start();
             awaitServing();

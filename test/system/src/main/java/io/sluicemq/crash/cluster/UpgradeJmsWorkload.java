@@ -38,7 +38,9 @@ final class UpgradeJmsWorkload {
 
     UpgradeJmsWorkload(int port) {
         this.port = port;
-        new Random(0).nextBytes(large);
+        for (int i = 0; i < large.length; i++) {
+            large[i] = (byte) (i / 1_000); // compressible, for the archives
+        }
     }
 
     void write(int round) throws Exception {
@@ -65,7 +67,7 @@ final class UpgradeJmsWorkload {
             Session session = session(connection);
             publishNews(session, round);
             MessageProducer producer = session.createProducer(session.createQueue("scheduled"));
-            producer.setDeliveryDelay(Duration.ofDays(1).toMillis());
+            producer.setDeliveryDelay(Duration.ofDays(36_500).toMillis());
             producer.send(text(session, "m" + round, "EU"));
         }
     }

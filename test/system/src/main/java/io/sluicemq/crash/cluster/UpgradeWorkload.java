@@ -35,7 +35,7 @@ final class UpgradeWorkload {
             auto-create-queues: false
             limits: {producer-window-size: 128KiB, handshake-timeout: 60s}
             users: [{name: guest, password: guest, role: administrator}]
-            address-settings: [{match: "jms.#", max-delivery-attempts: 7}]
+            address-settings: [{match: "jms.#", max-delivery-attempts: 7}, {match: unique, history-max-age: 365d}]
             declarations: [{virtual-host: /, queues: [{name: declared}]}]
             diverts: [{name: audit, match: declared, targets: [{name: diverted}]}]
             bridges:
@@ -71,14 +71,19 @@ final class UpgradeWorkload {
             POST bindings/shop/e/events/e/all {"routing_key": "order.#"}
             POST bindings/shop/e/all/q/orders {}
             PUT queues/%2F/deep {}
-            PUT queues/%2F/priority {"arguments": {"x-max-priority": 5, "x-message-ttl": 86400000}}
+            PUT queues/%2F/priority {"arguments": {"x-max-priority": 5}}
             POST bindings/%2F/e/amq.fanout/q/deep {}
             POST bindings/%2F/e/amq.fanout/q/priority {}
             PUT queues/%2F/prices {"arguments": {"x-last-value-key": "product"}}
             PUT queues/%2F/failing {"arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}}
+            PUT queues/%2F/events {"arguments": {"x-queue-type": "stream"}}
+            POST bindings/%2F/e/amq.fanout/q/events {}
             PUT queues/%2F/paused {}
             POST queues/%2F/paused/pause {}
             """;
+
+    /** No history lasts longer than a year, so that of an older archive is only loaded. */
+    private static final long HISTORY_MILLIS = TimeUnit.DAYS.toMillis(364);
 
     private static final int LINK_MESSAGES = 20;
 
@@ -100,7 +105,10 @@ final class UpgradeWorkload {
     boolean isServed() throws Exception {
         connect(node).close();
         connect(REMOTE).close();
-        return request("GET", "vhosts", null).isArray();
+        for (JsonNode host : request("GET", "vhosts", null)) {
+            connect(node, "guest", host.path("name").asString()).close();
+        }
+        return true;
     }
 
     void declare() throws Exception {
@@ -150,11 +158,26 @@ final class UpgradeWorkload {
         jms.write(round);
     }
 
-    void recordDefinitions() throws Exception {
-        definitions = readDefinitions();
+    /** Moves the virtual host {@code shop} to a shard, unless it is there. */
+    void moveShop(String shard) throws Exception {
+        if (!request("GET", "vhosts/shop/move", null).path("shard").asString().equals(shard)) {
+            request("POST", "vhosts/shop/move", "{\"to\": \"" + shard + "\"}");
+        }
+        processes.await("the move ends", () -> {
+            JsonNode move = request("GET", "vhosts/shop/move", null);
+            return move.path("state").asString().equals("idle") && move.path("shard").asString().equals(shard);
+        });
     }
 
-    private JsonNode readDefinitions() throws Exception {
+    void expectDefinitions(JsonNode expected) {
+        definitions = expected;
+    }
+
+    JsonNode expectedDefinitions() {
+        return definitions;
+    }
+
+    JsonNode readDefinitions() throws Exception {
         ObjectNode all = (ObjectNode) request("GET", "definitions", null);
         all.removeIf(value -> !value.isContainer()); // the product's name and version
         all.set("subscriptions", request("GET", "subscriptions?columns=name,client_id,user,topics,selector", null));
@@ -162,12 +185,13 @@ final class UpgradeWorkload {
                 request("POST", "queues/%2F/scheduled/browse", "{\"count\": 100}").findValues("deliver_at");
         assertThat(due).hasSize(2).noneMatch(JsonNode::isNull);
         all.putArray("due").addAll(due);
+        all.put("written", System.currentTimeMillis());
         return all;
     }
 
     void verifyDefinitions() throws Exception {
         JsonNode now = readDefinitions();
-        assertThat(definitions.properties())
+        assertThat(definitions.properties()).filteredOn(kind -> kind.getValue().isContainer())
                 .allSatisfy(kind -> assertThat(includes(now.path(kind.getKey()), kind.getValue()))
                         .as("%s are now %s", kind.getKey(), now.path(kind.getKey())).isTrue());
     }
@@ -186,6 +210,8 @@ final class UpgradeWorkload {
     /** Consumes the first (0) or second (1) half of each long queue. */
     void verifyBacklog(int half) throws Exception {
         expect(node, "deep", texts(IntStream.range(half * perRound, (half + 1) * perRound)));
+        expect(node, "events", texts(IntStream.range(half * perRound, (half + 1) * perRound)),
+                Map.of("x-stream-offset", (long) half * perRound));
         expect(node, "priority", texts(IntStream.range(0, 2 * perRound).filter(i -> i % 2 != half)));
     }
 
@@ -207,6 +233,10 @@ final class UpgradeWorkload {
 
     /** Consumes the remaining messages, and publishes new ones to show that the stored rules still apply. */
     void verifyMessages() throws Exception {
+        JsonNode traces = request("POST", "trace/%2F", "{\"selector\": \"_AMQ_DUPL_ID = 'm0'\"}").path("traces");
+        if (System.currentTimeMillis() - definitions.path("written").asLong() < HISTORY_MILLIS) {
+            assertThat(traces).as("the history of a consumed message").hasSize(1);
+        }
         try (Connection connection = connect(node)) {
             Channel channel = confirming(connection);
             for (String queue : List.of("deep", "priority", "failing", "scheduled", "paused")) {
@@ -245,11 +275,16 @@ final class UpgradeWorkload {
 
     /** Consumes exactly these messages from the head of a queue. */
     private void expect(String entry, String queue, List<String> texts) throws Exception {
+        expect(entry, queue, texts, Map.of());
+    }
+
+    private void expect(String entry, String queue, List<String> texts, Map<String, Object> arguments)
+            throws Exception {
         try (Connection connection = connect(entry)) {
             Channel channel = connection.createChannel();
             BlockingQueue<String> received = new LinkedBlockingQueue<>();
             channel.basicQos(1000);
-            channel.basicConsume(queue, (_, message) -> received.add(new String(message.getBody(), UTF_8)), _ -> {});
+            channel.basicConsume(queue, false, arguments, (_, message) -> received.add(new String(message.getBody(), UTF_8)), _ -> {});
             long tag = 0;
             for (String text : texts) {
                 assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).as(queue).isEqualTo(text);

@@ -1,7 +1,10 @@
 package io.sluicemq.broker.journal;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.api.topology.Ownership;
+import java.util.Map;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import java.nio.ByteBuffer;
@@ -10,12 +13,36 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** Recovery refuses the records of the first, unreleased version of shards. */
-class EarlierShardJournalTest {
+class UnsupportedRecordTest {
 
     private static void assertRefused(int type, byte[] payload) {
         assertThatThrownBy(
                 () -> new JournalReplayer().record(4096, type, ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN)))
-                .hasMessageContaining("export its definitions and messages with that build");
+                .hasMessageContaining(MalformedRecordException.EXPORT_ADVICE);
+    }
+
+    private static byte[] queueWithoutOwnership(String name) {
+        byte[] record = new TopologyRecord.QueueDeclared("/", 1, name, true, false, false, null, Map.of()).encode();
+        record[1 + Long.BYTES] &= ~TopologyRecord.OWNERSHIP;
+        return record;
+    }
+
+    @Test
+    void shouldRefuseAQueueWithoutOwnership() {
+        assertRefused(JournalRecordType.TOPOLOGY, queueWithoutOwnership("subscription:app:daily"));
+    }
+
+    @Test
+    void shouldReadTheQueueOfARepairWithoutOwnership() throws MalformedRecordException {
+        assertThat(TopologyRecord.decode(ByteBuffer.wrap(queueWithoutOwnership("lost+found.queue-1"))))
+                .isInstanceOfSatisfying(TopologyRecord.QueueDeclared.class,
+                        queue -> assertThat(queue.ownership()).isEqualTo(Ownership.ORDINARY));
+    }
+
+    @Test
+    void shouldRefuseAQueueSectionOfVersion1() {
+        assertThatThrownBy(() -> new JournalReplayer().checkpoint(4096, ByteBuffer.allocate(16).put(0, (byte) 2)))
+                .hasMessageContaining(MalformedRecordException.EXPORT_ADVICE);
     }
 
     @Test
