@@ -12,7 +12,7 @@
     <dependencySet>
       <scope>provided</scope>
       <useProjectArtifact>false</useProjectArtifact>
-      <outputDirectory>lib</outputDirectory>
+      <outputDirectory>lib/tools</outputDirectory>
       <outputFileNameMapping>${artifact.artifactId}-${artifact.baseVersion}${dashClassifier?}.${artifact.extension}</outputFileNameMapping>
       <fileMode>0644</fileMode>
     </dependencySet>

@@ -12,7 +12,7 @@ import java.util.List;
 
 /**
  * Loads the commands of the load generator and the importer. Their JAR files and client libraries are in the
- * installation's {@code lib} directory, but not on the class path, so that a broker process cannot load them.
+ * installation's {@code lib/tools} directory, which is not on the class path, so that a broker process cannot load them.
  */
 final class ToolLoader {
 
@@ -26,9 +26,12 @@ final class ToolLoader {
     static Object load(String className) {
         try {
             List<URL> jars = new ArrayList<>();
-            try (DirectoryStream<Path> files = Files.newDirectoryStream(libraryDirectory(), "*.jar")) {
-                for (Path file : files) {
-                    jars.add(file.toUri().toURL());
+            Path tools = libraryDirectory().resolve("tools");
+            if (Files.isDirectory(tools)) { // a build has the tools on its class path instead
+                try (DirectoryStream<Path> files = Files.newDirectoryStream(tools, "*.jar")) {
+                    for (Path file : files) {
+                        jars.add(file.toUri().toURL());
+                    }
                 }
             }
             // The loader stays open, because the command loads classes until the process exits.

@@ -48,7 +48,7 @@ class ArchiveIT {
         for (String file : List.of("LICENSE", "README.md", "CHANGELOG.md")) {
             assertThat(home.resolve(file)).isNotEmptyFile();
         }
-        try (Stream<Path> files = Files.list(home.resolve("lib"))) {
+        try (Stream<Path> files = Files.walk(home.resolve("lib")).filter(Files::isRegularFile)) {
             assertThat(files).allMatch(file -> file.toString().endsWith(".jar")).hasSizeGreaterThan(10);
         }
     }
@@ -56,7 +56,7 @@ class ArchiveIT {
     @Test
     void shouldListEveryLibraryInTheThirdPartyNotices() throws IOException {
         String notices = Files.readString(home.resolve("THIRD-PARTY-NOTICES.md"));
-        try (Stream<Path> files = Files.list(home.resolve("lib"))) {
+        try (Stream<Path> files = Files.walk(home.resolve("lib")).filter(Files::isRegularFile)) {
             assertThat(files.map(file -> file.getFileName().toString().split("-")[0]))
                     .allMatch(prefix -> prefix.equals("sluicemq") || notices.contains("`" + prefix + "`"));
         }
@@ -83,10 +83,14 @@ class ArchiveIT {
     @Test
     void shouldKeepTheToolsOffTheClassPathOfTheBroker() throws Exception {
         Path jar = home.resolve("lib/sluicemq-dist-" + ProductVersion.get() + ".jar");
-        try (JarFile file = new JarFile(jar.toFile())) {
-            assertThat(file.getManifest().getMainAttributes().getValue("Class-Path"))
-                    .contains("sluicemq-broker")
+        try (JarFile file = new JarFile(jar.toFile());
+                Stream<Path> libraries = Files.list(jar.getParent())) {
+            String classPath = file.getManifest().getMainAttributes().getValue("Class-Path");
+            assertThat(classPath).contains("sluicemq-broker")
                     .doesNotContain("sluicemq-bench", "sluicemq-importer", "qpid-jms-client", "jakarta.jms");
+            // The JUnit extension runs the broker with every JAR of the directory.
+            assertThat(libraries.filter(each -> each.toString().endsWith(".jar") && !each.equals(jar))
+                    .map(each -> each.getFileName().toString())).containsExactlyInAnyOrder(classPath.split(" +"));
         }
     }
 

@@ -3,13 +3,13 @@ package io.sluicemq.broker.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.topology.Ownership;
-import java.util.Map;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Recovery refuses the records of the first, unreleased version of shards. */

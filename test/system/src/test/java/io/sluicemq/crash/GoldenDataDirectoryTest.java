@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.testkit.Checkout;
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -13,6 +12,7 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
 import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.testkit.Checkout;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;

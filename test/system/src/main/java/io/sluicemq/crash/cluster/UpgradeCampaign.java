@@ -5,13 +5,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.testkit.Checkout;
 import io.sluicemq.crash.DirectoryArchive;
-import tools.jackson.databind.json.JsonMapper;
-import java.util.regex.Pattern;
-import java.util.Map;
-import java.util.Locale;
 import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
@@ -20,11 +16,15 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Follows {@code docs/guides/upgrading.md} from an older release to this build. A linked broker stays on the older one. */
 @Command(name = "upgrade", mixinStandardHelpOptions = true, sortOptions = false,
@@ -97,7 +97,8 @@ public final class UpgradeCampaign implements Callable<Integer> {
             try (var processes = ClusterProcesses.direct(directory, Duration.ofSeconds(5))) {
                 var run = new UpgradeRun(scenario, processes, directory, save ? SAVED_BACKLOGS.get(scenario) : backlog);
                 List<String> older = List.of("env", "SLUICEMQ_JAVA_HOME=" + System.getProperty("java.home"),
-                        "SLUICEMQ_JAVA_OPTS=-Xmx256m " + ChildJvm.QUICK_JIT, release.resolve("bin/sluicemq").toString());
+                        "SLUICEMQ_JAVA_OPTS=-Xmx256m " + ChildJvm.QUICK_JIT,
+                        release.resolve("bin/sluicemq").toString());
                 if (save) {
                     run.save(older);
                 } else {
@@ -200,11 +201,12 @@ public final class UpgradeCampaign implements Callable<Integer> {
             String common = Files.readString(processes.config(REMOTE));
             Files.writeString(processes.config(REMOTE), UpgradeWorkload.PEER_CONFIG, APPEND);
             for (String node : nodes) {
-                Files.writeString(processes.config(node), (clustered ? Files.readString(processes.config(node)) : common)
-                        + UpgradeWorkload.CONFIG.formatted(processes.port(REMOTE))
-                        + (scenario == UpgradeScenario.SHARDS_KILL
-                                ? SHARDS.formatted(node, processes.port(SINGLE), processes.port(SECOND))
-                                : ""));
+                Files.writeString(processes.config(node),
+                        (clustered ? Files.readString(processes.config(node)) : common)
+                                + UpgradeWorkload.CONFIG.formatted(processes.port(REMOTE))
+                                + (scenario == UpgradeScenario.SHARDS_KILL
+                                        ? SHARDS.formatted(node, processes.port(SINGLE), processes.port(SECOND))
+                                        : ""));
             }
         }
 

@@ -284,7 +284,8 @@ final class UpgradeWorkload {
             Channel channel = connection.createChannel();
             BlockingQueue<String> received = new LinkedBlockingQueue<>();
             channel.basicQos(1000);
-            channel.basicConsume(queue, false, arguments, (_, message) -> received.add(new String(message.getBody(), UTF_8)), _ -> {});
+            channel.basicConsume(queue, false, arguments,
+                    (_, message) -> received.add(new String(message.getBody(), UTF_8)), _ -> {});
             long tag = 0;
             for (String text : texts) {
                 assertThat(received.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).as(queue).isEqualTo(text);
