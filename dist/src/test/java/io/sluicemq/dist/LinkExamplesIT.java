@@ -45,7 +45,7 @@ class LinkExamplesIT {
     @ValueSource(strings = {
         "producer-credits", "network-bridge", "slow-consumer", "asynchronous-completion", "two-way-federation"})
     @Tag("extended")
-    void shouldRunTheExampleOfAFoundingDocument(String example) throws Exception {
+    void shouldRunTheExampleOfAnotherBroker(String example) throws Exception {
         assumeTrue(ScriptRunner.succeeds("sh", "-c", "command -v mvn"),
                 "Missing prerequisite: Maven (Debian package maven)");
         assertThat(run(example)).endsWith("All checks passed.");
