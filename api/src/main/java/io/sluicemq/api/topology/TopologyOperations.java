@@ -130,7 +130,11 @@ public interface TopologyOperations {
                 List.of("direct", "fanout", "topic", "headers", "x-consistent-hash", "x-delayed-message");
     }
 
-    /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
+    /**
+     * A queue declaration. An exclusive queue is private to its connection and is deleted when that closes.
+     *
+     * @param arguments may have null values
+     */
     record QueueSpec(
             String name, boolean durable, boolean exclusive, boolean autoDelete,
             Map<String, @Nullable Object> arguments, QueueKind kind) {
