@@ -160,10 +160,18 @@ public interface TopologyOperations {
         public static final String ANYCAST = "core.anycast";
 
         /** The {@link #TYPE} argument decides between the kinds that clients declare. */
-        public QueueSpec {
+        public QueueSpec(String name, boolean durable, boolean exclusive, boolean autoDelete,
+                Map<String, @Nullable Object> arguments, QueueKind kind) {
             if (kind.isDeclaredByClients()) {
                 kind = "stream".equals(Objects.toString(arguments.get(TYPE))) ? QueueKind.STREAM : QueueKind.CLIENT;
             }
+            // A compact constructor would lose the nullness of the arguments in the class file.
+            this.name = name;
+            this.durable = durable;
+            this.exclusive = exclusive;
+            this.autoDelete = autoDelete;
+            this.arguments = arguments;
+            this.kind = kind;
         }
 
         /** Declares a client's queue or stream. */

@@ -273,7 +273,7 @@ final class HistoryScanner {
             stream.run(session.loop(), () -> {
                 scan = scan == null ? stream.queue().scan(selection, selector, after, null, 0) : scan;
                 scan.next(max, slice -> {
-                    truncated = requireNonNull(stream.queue().stream()).firstOffset() > 0;
+                    truncated = requireNonNull(stream.queue().gauges().offsets()).firstOffset() > 0;
                     discardedUntilMillis = QueueTracer.of(stream.queue()).discardedUntilMillis();
                     stream.home().loop().send(session.loop(), () -> action.guarded(() -> then.accept(slice)));
                 });

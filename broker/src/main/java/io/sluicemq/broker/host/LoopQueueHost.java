@@ -9,6 +9,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.feature.history.HistoryRecorder;
 import io.sluicemq.broker.feature.history.QueueTracer;
+import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.deadletter.DeadLetterPublisher;
@@ -17,6 +18,7 @@ import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueHost;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
@@ -145,6 +147,11 @@ public final class LoopQueueHost implements QueueHost {
     @Override
     public void addObservers(QueueState queue) {
         queue.addObserver(new QueueTracer(queue, history));
+    }
+
+    @Override
+    public QueueStorage storageOf(QueueKind kind) {
+        return StreamStorage.of(kind);
     }
 
     @Override

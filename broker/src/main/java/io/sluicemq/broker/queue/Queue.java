@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue;
 
 import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -19,7 +20,6 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.feature.link.queue.QueueBridges;
 import io.sluicemq.broker.feature.link.queue.SupplyTracker;
-import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.RetainedTopics;
@@ -31,6 +31,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;
@@ -83,11 +84,6 @@ public final class Queue {
 
     public QueueGauges gauges() {
         return gauges;
-    }
-
-    /** Returns null unless the queue is a stream. */
-    public @Nullable StreamMessages stream() {
-        return parts.stream();
     }
 
     /** Returns an analysis of the current state, which is valid until the queue changes. */
@@ -259,7 +255,7 @@ public final class Queue {
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
     public void slowConsumerSettings(@Nullable SlowConsumerSettings settings, SubscriptionKind kind) {
         parts.loop().assertCurrent();
-        if (!parts.isRemoved() && parts.stream() == null) { // a consumer that lags costs a stream nothing
+        if (!parts.isRemoved() && !options().stream()) { // a consumer that lags costs a stream nothing
             parts.slowConsumers().settings(settings, kind);
             parts.overflow().dropOldestFor(0, 0);
         }
@@ -311,9 +307,7 @@ public final class Queue {
         } else {
             parts.pager().startStoringIndex();
         }
-        if (parts.stream() != null) {
-            parts.stream().start();
-        }
+        parts.store().start();
         // A recovered queue may exceed its limits: they may be lower now, unrecorded drops are back, and unsettled
         // messages are ready again. Trim before clients connect, so that the result depends only on the journal.
         parts.overflow().enforceLimits();
@@ -426,7 +420,7 @@ public final class Queue {
 
     public boolean needsPageOut() {
         return !parts.isRemoved() && (parts.pager().needsPageOut() || parts.scheduled().needsPageOut()
-                || (parts.stream() != null && parts.stream().exceedsCacheLimit()));
+                || parts.store().exceedsCacheLimit());
     }
 
     /** Pages out excess messages within the budget; returns whether it finished. */
@@ -435,9 +429,7 @@ public final class Queue {
         if (parts.isRemoved()) {
             return true;
         }
-        if (parts.stream() != null) {
-            parts.stream().trimCache();
-        }
+        parts.store().trimCache();
         boolean all = parts.pager().pageOut(budget) && parts.scheduled().pageOut(budget);
         parts.expiry().trackPaged();
         return all;
@@ -485,9 +477,9 @@ public final class Queue {
         parts.enqueueHandler().enqueuePromised(messages, reserved);
     }
 
-    /** Drops the oldest messages of a stream as if its size limit were this low, once. May take a while. */
-    public void shrinkStream(long maxBytes) {
-        parts.overflow().shrinkStream(maxBytes);
+    /** See {@link QueueStore#shrink}. */
+    public void shrink(long maxBytes) {
+        parts.store().shrink(maxBytes);
     }
 
     /** Drops the ready and scheduled messages and returns their number. */

@@ -6,6 +6,8 @@ import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.BrokerEvent.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.RoutingType;
@@ -16,6 +18,7 @@ import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +52,11 @@ public final class QueueConsumerOperations {
         queue.enqueueHandler().setOfflineTopics(topics);
     }
 
+    /** See {@link QueueStore#checkConsumer}. */
+    public @Nullable BrokerError check(ConsumerSpec spec, ConsumerTarget target) {
+        return queue.store().checkConsumer(spec, target);
+    }
+
     /** Adds a consumer; returns the error, or null on success. */
     public @Nullable BrokerError subscribe(QueueConsumer consumer) {
         queue.loop().assertCurrent();
@@ -68,7 +76,7 @@ public final class QueueConsumerOperations {
             consumer.setPrefetchWindow(new PrefetchWindow(windowBytes, consumer, queue.loop(),
                     () -> queue.dispatcher().reoffer(consumer)));
         }
-        queue.dispatcher().onConsumerAdded(consumer);
+        queue.store().onConsumerAdded(consumer);
         queue.consumers().add(consumer);
         queue.enqueueHandler().setAwaitsFirstConsumer(false);
         setOfflineTopics(_ -> true); // the subscriptions may change from now on

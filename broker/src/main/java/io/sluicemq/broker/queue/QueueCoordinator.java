@@ -17,7 +17,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.feature.link.queue.QueueBridges;
 import io.sluicemq.broker.feature.link.queue.SupplyTracker;
-import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.traffic.TrafficSeries;
 import io.sluicemq.broker.queue.context.QueueCounters;
@@ -37,6 +36,7 @@ import io.sluicemq.broker.queue.expiry.QueueExpiryTimer;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.paging.UnackedMessageReader;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -59,10 +59,7 @@ final class QueueCoordinator extends QueueState {
 
     private final QueuePager pager = new QueuePager(this);
 
-    /** Null unless the queue is a stream. */
-    private final @Nullable StreamMessages stream = options().stream() ? new StreamMessages(this, pager) : null;
-
-    private final Dispatcher dispatcher = new Dispatcher(this, pager, stream);
+    private final Dispatcher dispatcher = new Dispatcher(this, pager);
     private final ExpiryScheduler expiry = new ExpiryScheduler(this, pager.remover(), dispatcher::isSuspended);
     private final AckHandler acks = new AckHandler(this, pager, expiry, dispatcher);
     private final RedeliveryScheduler redeliveries = acks.redeliveries();
@@ -94,6 +91,7 @@ final class QueueCoordinator extends QueueState {
     private @Nullable BacklogTrend trend;
 
     private final QueueHost host;
+    private final QueueStore store;
     private boolean trafficChanged;
 
     QueueCoordinator(Queue facade, QueueDefinition definition, QueueHost host) {
@@ -102,11 +100,27 @@ final class QueueCoordinator extends QueueState {
         this.host = host;
         this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
         this.lastValues = options().lastValueKey() == null ? null : new LastValueIndex(this, pager, dispatcher);
-        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues, stream);
+        this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
         this.scheduled = enqueueHandler.scheduled();
         this.overflow = enqueueHandler.overflow();
         account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
+        this.store = host.storageOf(kind()).newStore(new QueueParts(this));
         host.addObservers(this);
+    }
+
+    @Override
+    public QueueStore store() {
+        return store;
+    }
+
+    @Override
+    public long offsetOf(QueueEntry entry) {
+        return store.offsetOf(entry);
+    }
+
+    @Override
+    public Message placeholderOf(Message message) {
+        return store.placeholderOf(message);
     }
 
     Queue facade() {
@@ -115,11 +129,6 @@ final class QueueCoordinator extends QueueState {
 
     QueuePager pager() {
         return pager;
-    }
-
-    @Nullable
-    StreamMessages stream() {
-        return stream;
     }
 
     Dispatcher dispatcher() {
@@ -247,7 +256,8 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
-        if (!services().events().isObserved(account().virtualHost()) || kind() == QueueKind.DEFERRAL || stream != null) {
+        if (!services().events().isObserved(account().virtualHost()) || kind() == QueueKind.DEFERRAL
+                || options().stream()) {
             return;
         }
         Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());
@@ -384,30 +394,7 @@ final class QueueCoordinator extends QueueState {
     public void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion,
             boolean committed) {
         assert loop().isCurrent();
-        if (stream != null) {
-            consumerTimeouts.onSettled(entry);
-            dispatcher.settleInStream(entry, outcome, completion);
-            return;
-        } else if (entry.isUnsettledCopy()) {
-            dispatcher.settleCopy(entry, outcome, completion);
-            return;
-        }
-        consumerTimeouts.onSettled(entry);
-        QueueConsumer consumer = entry.assignedConsumer();
-        boolean requeued = acks.settle(entry, outcome, completion, committed);
-        if (removed()) {
-            return;
-        }
-        if (requeued && redeliveries.size() > 0) {
-            consumerOperations.updateDispatchPause();
-            pager.trimUnacked();
-        }
-        dispatcher.dispatch();
-        slowConsumers.checkIdle(consumer);
-        overflow.dropOverflow();
-        if (requeued) {
-            pager.trim();
-        }
+        store.settle(entry, outcome, completion, committed);
     }
 
     @Override

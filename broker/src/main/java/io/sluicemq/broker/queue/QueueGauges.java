@@ -4,14 +4,11 @@ import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.observe.traffic.TrafficSeries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** The current numbers and sizes of a queue's messages. Call on the queue's loop. */
@@ -103,7 +100,7 @@ public final class QueueGauges {
     /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
     public long memoryBytes() {
         return residentBytes() + queue.unacked().residentBytes() + queue.scheduled().memoryBytes()
-                + queue.pager().indexBytes() + (queue.stream() == null ? 0 : queue.stream().cacheBytes())
+                + queue.pager().indexBytes() + queue.store().cacheBytes()
                 + (queue.lastValues() == null ? 0 : queue.lastValues().sizeBytes());
     }
 
@@ -111,7 +108,7 @@ public final class QueueGauges {
     public long presettledBytes() {
         long bytes = 0;
         for (QueueConsumer consumer : queue.consumers().all()) {
-            bytes += !consumer.leavesMessagesCharged()
+            bytes += !queue.store().leavesMessagesCharged(consumer)
                     ? Math.max(0, consumer.unwrittenBytes() - consumer.unsent().chunkedBytes())
                     : 0;
         }
@@ -165,27 +162,14 @@ public final class QueueGauges {
         return new ConsumerSample(
                 consumer, consumer.client().toString(), consumer.client().label(), consumer.spec().tag(),
                 consumer.unsettled(), consumer.settledMessages(),
-                queue.stream() == null ? null : positionOf(consumer, queue.stream()),
+                queue.store().positionOf(consumer),
                 queue.slowConsumers().currentLag(consumer),
                 queue.slowConsumers().slowMillis(consumer));
     }
 
-    private static StreamView.Position positionOf(QueueConsumer consumer, StreamMessages stream) {
-        long offset = Math.max(consumer.cursor().next(0), stream.firstOffset());
-        return new StreamView.Position(offset, Math.max(0, stream.nextOffset() - offset));
-    }
-
-    /** Returns null unless the queue is a stream. Visits every consumer. */
-    public @Nullable StreamView stream() {
-        if (!(queue.stream() instanceof StreamMessages stream)) {
-            return null;
-        }
-        Map<String, Long> lags = queue.consumers().all().stream()
-                .sorted(Comparator.comparingLong(each -> each.cursor().next(0)))
-                .limit(StreamView.MAX_CONSUMERS)
-                .collect(
-                        Collectors.toMap(each -> each.spec().tag(), each -> positionOf(each, stream).lag(), Math::max));
-        return new StreamView(stream.firstOffset(), stream.nextOffset(), queue.dispatcher().missedMessages(), lags);
+    /** See {@link QueueStore#offsets}. */
+    public @Nullable StreamView offsets() {
+        return queue.store().offsets();
     }
 
     public int slowConsumers() {

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
@@ -13,6 +14,8 @@ import org.jspecify.annotations.Nullable;
 public interface QueueHost {
 
     QueueServices services();
+
+    QueueStorage storageOf(QueueKind kind);
 
     SlowConsumerListener slowConsumerListener();
 

@@ -72,9 +72,7 @@ public final class QueuePersistence {
         for (ScheduledMessage entry : messages.scheduled()) {
             queue.account().addUnreserved(entry.sizeBytes(), 1);
         }
-        if (queue.stream() != null) {
-            queue.stream().restore(messages);
-        }
+        queue.store().restore(messages);
         List<ScheduledMessage> scheduled = new ArrayList<>();
         for (ScheduledMessage entry : messages.scheduled()) {
             // A link finds its in-doubt messages among the ready ones.
@@ -152,7 +150,8 @@ public final class QueuePersistence {
         QueueSnapshot snapshot = QueueSnapshot.of(queue.id(), queue.journaled(), queue.scheduled().journaled())
                 .withScheduledBlocks(queue.scheduled().index(), queue.scheduled().nextArrivalOrder())
                 .withClock(queue.clock(), queue.pending().hasExpiring());
-        return queue.stream() == null ? snapshot : snapshot.withOffsets(queue.stream().nextOffset());
+        queue.store().addTo(snapshot);
+        return snapshot;
     }
 
     /** Returns the parts of the index that {@link #findPositions} omits, and whose {@link #move} the caller must complete. */

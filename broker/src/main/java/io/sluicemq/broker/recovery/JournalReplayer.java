@@ -4,6 +4,7 @@ import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
@@ -152,7 +153,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.PAGED -> paged(payload);
                 case JournalRecordType.STREAM_OFFSETS -> {
                     if (queues.get(payload.getLong()) instanceof RecoveredQueue queue) {
-                        queue.messages().onOffsets(BlockContents.decode(payload, 0).entries());
+                        queue.messages().onNumbered(BlockContents.decode(payload, 0).entries());
                     }
                 }
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
@@ -427,7 +428,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
                     declared.host(), declared.id(), spec, declared.declaredBy(), declared.ownership(),
-                    new RecoveredMessages(new QueueSettings(settings, declared.host(), spec, options).options()));
+                    StreamStorage.of(spec.kind()).newRecovery(spec,
+                            new QueueSettings(settings, declared.host(), spec, options).options()));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());
         }

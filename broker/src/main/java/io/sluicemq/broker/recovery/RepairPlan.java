@@ -103,9 +103,8 @@ public final class RepairPlan {
             new IndexSection(queue.id(), each.lost.level(), 0, block.position(),
                     new BlockContents(List.of(), List.of()))
                     .encodeWith(each.entries(), chunks::add);
-            if (queue.spec().isStream() && each.lost.level() != IndexSection.SCHEDULED && !each.keepsOffsets()) {
-                findings.add("RENUMBERED the offsets " + block.firstSequence() + " to " + block.lastSequence() + " of "
-                        + nameOf(queue) + " in the order of the journal");
+            if (each.lost.level() != IndexSection.SCHEDULED && !each.keepsOffsets()) {
+                findings.addAll(queue.messages().findingsOfRenumbering(block, nameOf(queue)));
             }
             rebuilt.computeIfAbsent(queue.id(), _ -> new ArrayList<>())
                     .add(new RebuiltBlock(block, each.restored.size(), each.missing()));
@@ -200,9 +199,8 @@ public final class RepairPlan {
             }
         }
         reportLost(queue, count, lostPositions.getMin(), lostPositions.getMax());
-        if (queue.spec().isStream() && queue.spec().kind().isDeclaredByClients() && salvage.hasGapAfter(0)) {
-            findings.add("UNCERTAIN offsets of " + nameOf(queue)
-                    + ": the newest may change or repeat, so resume its consumers at a timestamp");
+        if (salvage.hasGapAfter(0)) {
+            findings.addAll(queue.messages().findingsOfGap(nameOf(queue)));
         }
         if (newQueues.containsKey(queue.id())) {
             findings.add("FOUND " + CountFormat.format(intact, "message") + ", placed in " + nameOf(queue) + ": "

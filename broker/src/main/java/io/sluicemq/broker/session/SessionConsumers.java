@@ -23,8 +23,6 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
-import io.sluicemq.broker.settings.options.QueueOptions;
-import io.sluicemq.broker.settings.options.StreamSubscription;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -83,25 +81,9 @@ public final class SessionConsumers implements ConsumerOperations {
         boolean exclusive =
                 consumerSpec.exclusive() || consumerSpec.arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE);
         if (proxy == null || exclusive && rejectIf(host.partition().checkExclusiveUse(proxy), callback)
-                || rejectIf(proxy.spec().isStream()
-                        ? target.checkStream(consumerSpec, host.name())
-                        : ArgumentValidator.refuseStreamArguments(consumerSpec.queue(), host.name(),
-                                consumerSpec.arguments()),
-                        callback)) {
+                || rejectIf(proxy.queue().consumers().check(consumerSpec, target), callback)) {
             return;
         }
-        try {
-            StreamSubscription stream = proxy.spec().isStream()
-                    ? StreamSubscription.parse(consumerSpec, host.name(), context.loop().currentTimeMillis())
-                    : null;
-            subscribe(proxy, consumerSpec, stream, target, callback);
-        } catch (QueueOptions.InvalidQueueArgumentException e) {
-            callback.onFailure(e.error());
-        }
-    }
-
-    private void subscribe(QueueProxy proxy, ConsumerSpec consumerSpec, @Nullable StreamSubscription stream,
-            ConsumerTarget target, Callback<ConsumerHandle> callback) {
         if (rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
             return;
         }
@@ -110,9 +92,6 @@ public final class SessionConsumers implements ConsumerOperations {
                 keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop(), session);
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
             consumer.acknowledgeCopies(budget.share());
-        }
-        if (stream != null) {
-            consumer.readStream(stream);
         }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumer.setOwner(handle);

@@ -187,7 +187,7 @@ class StreamQueueTest {
         broker.pauseDisk();
         fill(0, 2);
         var drained = client.<Void>asks(consumer.port::drain);
-        assertThat(broker.queue("s").stream().readableEnd()).isZero();
+        assertThat(consumer.deliveries).isEmpty();
         assertThat(drained.done).isFalse();
 
         broker.resumeDisk();
@@ -275,11 +275,12 @@ class StreamQueueTest {
         start(Map.of());
         fill(0, 5000);
         long unread = broker.messageBytes();
+        long indexBytes = broker.queue("s").gauges().memoryBytes();
         IntStream.range(0, 50).forEach(i -> assertRange(stall(100 * i, 2), 100 * i, 100 * i + 2));
 
         assertThat(unread).isLessThan(16 << 10);
-        assertThat(broker.messageBytes()).isEqualTo(unread + broker.queue("s").stream().cacheBytes());
-        assertThat(broker.queue("s").stream().exceedsCacheLimit()).isFalse();
+        assertThat(broker.messageBytes()).isEqualTo(unread + broker.queue("s").gauges().memoryBytes() - indexBytes);
+        assertThat(broker.queue("s").needsPageOut()).isFalse();
         client.closes();
         assertThat(broker.messageBytes()).isEqualTo(unread);
     }
@@ -383,7 +384,7 @@ class StreamQueueTest {
         client.does(() -> upload.start(client));
         pass(12);
         broker.checkpoint();
-        assertThat(broker.queue("s").stream().firstOffset()).isOne();
+        assertThat(broker.queue("s").gauges().offsets().firstOffset()).isOne();
 
         Message message = consumer.deliveries.getFirst().message();
         Download download = client.<Download>asks(reply -> reply.onSuccess(new Download(client, message))).result();

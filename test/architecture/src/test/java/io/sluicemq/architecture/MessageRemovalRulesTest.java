@@ -26,7 +26,7 @@ class MessageRemovalRulesTest {
         assertThat(usersOf("broker.queue.pending.DequeueHandler", "countRemoved"))
                 .containsOnly("DequeueHandler.remove", "QueueCoordinator.purge");
         assertThat(usersOf("broker.queue.pending.RateMeter", "countAcknowledged"))
-                .containsOnly("DequeueHandler.remove", "Dispatcher.settleInStream");
+                .containsOnly("DequeueHandler.remove", "StreamStore.settle");
     }
 
     @Test
@@ -57,7 +57,7 @@ class MessageRemovalRulesTest {
                 "OpenWireTransactions.acknowledge", "StompSubscriptions.outcomeOf", "DeliveryTracker.onAck",
                 "ServerResumableSession.put", "XaParticipant.acknowledge", "XaParticipant.complete",
                 "RouteSender.onOutcome", "OutboundStream.settleInDoubt", "GetOperation.settle",
-                "Dispatcher.settleInStream");
+                "StreamStore.settle");
     }
 
     /** Add a method here only if it has written the message to the client. */

@@ -243,7 +243,7 @@ public final class HistoryRecorder {
     private static void discardOldest(Queue stream, long bytes) {
         stream.loop().execute(() -> {
             if (!stream.isRemoved() && !stream.isFrozen()) {
-                stream.shrinkStream(stream.gauges().readyBytes() - bytes);
+                stream.shrink(stream.gauges().readyBytes() - bytes);
             }
         });
     }

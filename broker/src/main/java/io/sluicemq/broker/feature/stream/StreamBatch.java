@@ -11,8 +11,8 @@ import java.util.List;
  * @param next the offset at which the next read continues
  * @param located whether the read has found its first message or the end, so that {@code start} reflects its time
  */
-public record StreamBatch(long start, List<Message> messages, long[] offsets, long next, boolean located) {
-    public long offset(int index) {
+record StreamBatch(long start, List<Message> messages, long[] offsets, long next, boolean located) {
+    long offset(int index) {
         return offsets[index];
     }
 }

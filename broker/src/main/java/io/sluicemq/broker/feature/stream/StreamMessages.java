@@ -2,7 +2,6 @@ package io.sluicemq.broker.feature.stream;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexEntry;
@@ -27,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  * thus survives any crash, whether or not the producer has received a confirm.
  */
 @LoopOwned
-public final class StreamMessages {
+final class StreamMessages {
     /** Makes a {@link #read} start at its offset. */
-    public static final long ANY_TIME = 0;
+    static final long ANY_TIME = 0;
 
     /** Keeps the records small enough for the space that a full journal has in reserve. */
     private static final int OFFSETS_PER_RECORD = 128;
@@ -44,13 +43,13 @@ public final class StreamMessages {
     private long latestMillis;
     private long cacheBytes;
 
-    public StreamMessages(QueueState queue, QueuePager pager) {
+    StreamMessages(QueueState queue, QueuePager pager) {
         this.queue = queue;
         this.pager = pager;
     }
 
     /** Call after the index has been restored. */
-    public void restore(RecoveredMessages recovered) {
+    void restore(RecoveredStream recovered) {
         readableEnd = recovered.recordedOffsetsEnd();
         latestMillis = index().latestMillis(recovered.blocks(0));
         index().forEachNumbered((offset, position, share, headerBytes, bodyBytes, millis, _) -> {
@@ -61,7 +60,7 @@ public final class StreamMessages {
     }
 
     /** Records the offsets that recovery has assigned. */
-    public void start() {
+    void start() {
         if (!unrecorded.isEmpty()) {
             scheduleSync();
         }
@@ -72,26 +71,26 @@ public final class StreamMessages {
     }
 
     /** Returns the offset of the oldest message, or the {@link #nextOffset} if there is none. */
-    public long firstOffset() {
+    long firstOffset() {
         return queue.ready().hasPaged(0) ? index().firstSequence() : nextOffset();
     }
 
-    public long nextOffset() {
+    long nextOffset() {
         return queue.ready().nextSequence(0);
     }
 
     /** Returns the offset below which all offsets are durable. */
-    public long readableEnd() {
+    long readableEnd() {
         return readableEnd;
     }
 
     /** Returns whether the newest message was appended before this time, in epoch milliseconds. */
-    public boolean endsBefore(long epochMillis) {
+    boolean endsBefore(long epochMillis) {
         return latestMillis < queue.clock().fromWall(epochMillis);
     }
 
     /** Appends a message that has a durable record and is counted in the queue's account. */
-    public void append(long position, int share, int headerBytes, int bodyBytes) {
+    void append(long position, int share, int headerBytes, int bodyBytes) {
         assert position >= 0 && !PagedIndex.isTransient(position) : "a stream message needs a durable record";
         long offset = queue.ready().takeSequence(0);
         latestMillis = Math.max(latestMillis, queue.clock().millis());
@@ -137,7 +136,7 @@ public final class StreamMessages {
      * @param fromMillis skips the messages that were appended earlier; epoch milliseconds or {@link #ANY_TIME}
      * @param maxBytes limits the sum of {@link Message#sizeBytes}
      */
-    public void read(long fromOffset, long fromMillis, int maxMessages, long maxBytes, Consumer<StreamBatch> listener) {
+    void read(long fromOffset, long fromMillis, int maxMessages, long maxBytes, Consumer<StreamBatch> listener) {
         long millis = fromMillis == ANY_TIME ? Long.MIN_VALUE : queue.clock().fromWall(fromMillis);
         long from = Math.max(fromOffset, firstOffset());
         int count = Math.clamp(readableEnd - from, 1, maxMessages);
@@ -233,7 +232,7 @@ public final class StreamMessages {
     }
 
     /** Returns the heap size of the index blocks that are cached for the consumers. */
-    public long cacheBytes() {
+    long cacheBytes() {
         return cacheBytes;
     }
 
@@ -245,12 +244,12 @@ public final class StreamMessages {
         return queue.memory().isLow() ? queue.memory().maxResidentBytesWhenLow() : queue.memory().maxResidentBytes();
     }
 
-    public boolean exceedsCacheLimit() {
+    boolean exceedsCacheLimit() {
         return cacheBytes > maxCacheBytes();
     }
 
     /** Applies the limit of the cache. The freed memory may resume producers. */
-    public void trimCache() {
+    void trimCache() {
         long before = cacheBytes;
         cacheBytes = seeker.trimCache(maxCacheBytes());
         if (cacheBytes != before) {

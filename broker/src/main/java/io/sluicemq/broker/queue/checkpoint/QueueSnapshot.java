@@ -151,15 +151,14 @@ public final class QueueSnapshot {
         return snapshot;
     }
 
-    /** Includes the offsets of a stream, and its next offset even if it has no messages. */
-    public QueueSnapshot withOffsets(long nextOffset) {
+    /** Includes the sequence numbers of the lowest level, and the next one even if the level is empty. */
+    public void keepSequenceNumbers(long next) {
         if (levels.isEmpty()) {
             levels.add(new PrioritySnapshot(0));
             levels.getFirst().index = new PagedIndex().snapshot();
         }
         levels.getFirst().keepsNumbers = true;
-        levels.getFirst().nextSequence = nextOffset;
-        return this;
+        levels.getFirst().nextSequence = next;
     }
 
     /** Returns whether a section holds the time of a queue's clock, which differs between any two snapshots. */

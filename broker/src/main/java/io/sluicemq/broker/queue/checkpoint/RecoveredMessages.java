@@ -22,7 +22,6 @@ import io.sluicemq.store.RecordSource;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,9 +36,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Collects a queue's messages from the checkpoint and the journal replay, on the recovery thread. Removals are applied
- * in one pass by {@link #finish}, so that each costs one hash lookup.
+ * in one pass by {@link #finish}, so that each costs one hash lookup. A kind of queue that orders or expires its
+ * messages differently overrides the protected methods.
  */
-public final class RecoveredMessages {
+public class RecoveredMessages {
 
     private static final long MISSING = -1;
 
@@ -62,10 +62,6 @@ public final class RecoveredMessages {
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
     private final RecoveredHolds holds = new RecoveredHolds();
 
-    /** A stream's replayed messages for which no record has stated an offset, by position. */
-    private final Map<Long, IndexEntry> withoutOffset = new LinkedHashMap<>(0);
-
-    private long recordedOffsetsEnd;
     private boolean queueDeleted;
     private boolean paused;
     private long clockOffsetMillis;
@@ -87,52 +83,56 @@ public final class RecoveredMessages {
             long ttlMillis, long notBeforeMillis) {
         lastClockMillis = publishedMillis + clockOffsetMillis;
         long dueAt = SteadyClock.shift(notBeforeMillis, clockOffsetMillis);
-        long expiresAt = options.stream()
-                ? QueueEntry.NEVER
-                : QueueEntry.expiresAt(lastClockMillis, dueAt, ttlMillis, options.messageTtlMillis());
+        long expiresAt = expiresAt(lastClockMillis, dueAt, ttlMillis);
         int level = options.levelOf(priority);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(
                     level, position, share, headerBytes, bodyBytes, expiresAt, dueAt, null, null));
-        } else if (options.stream()) {
-            withoutOffset.putIfAbsent(position,
-                    new IndexEntry(0, position, share, headerBytes, bodyBytes, lastClockMillis));
         } else {
-            add(level, position, share, headerBytes, bodyBytes, expiresAt);
+            addReplayed(level, position, share, headerBytes, bodyBytes, lastClockMillis, expiresAt);
         }
     }
 
-    /** Adds the entries of a stream's record of offsets, except those that the checkpoint covers. */
-    public void onOffsets(List<IndexEntry> entries) {
-        if (!options.stream()) {
-            return; // a repair has replaced the lost declaration of the stream
-        }
-        for (IndexEntry each : entries) {
-            if (withoutOffset.remove(each.position()) == null) {
-                markPossibleDuplicate(each.position()); // it may be among the scheduled messages
-            }
-            if (each.sequence() >= open(0).nextSequence()) {
-                open(0).append(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
-                        each.expiresAtMillis(), null);
-            }
-        }
+    /** Returns the expiry of a replayed message. All times are on the queue's clock. */
+    protected long expiresAt(long publishedAt, long dueAt, long ttlMillis) {
+        return QueueEntry.expiresAt(publishedAt, dueAt, ttlMillis, options.messageTtlMillis());
     }
 
-    /** No consumer has received these messages, so they may have other offsets than before the restart. */
-    private void appendWithoutOffset() {
-        recordedOffsetsEnd = open(0).nextSequence();
-        long millis = open(0).latestMillis(blocks(0));
-        for (IndexEntry each : withoutOffset.values()) {
-            millis = Math.max(millis, each.expiresAtMillis());
-            add(0, each.position(), each.share(), each.headerBytes(), each.bodyBytes(), millis);
-            markPossibleDuplicate(each.position());
-        }
-        withoutOffset.clear();
+    /** Like {@link #expiresAt}, for the index entry that a repair rebuilds. */
+    protected long rebuiltTime(long publishedAt, long dueAt, long ttlMillis) {
+        return expiresAt(publishedAt, dueAt, ttlMillis);
     }
 
-    /** Returns the first offset of a stream that the journal does not have yet. Call after {@link #finish}. */
-    public long recordedOffsetsEnd() {
-        return recordedOffsetsEnd;
+    /** Adds a replayed message that is not scheduled. */
+    protected void addReplayed(int level, long position, int share, int headerBytes, int bodyBytes, long publishedAt,
+            long expiresAt) {
+        add(level, position, share, headerBytes, bodyBytes, expiresAt);
+    }
+
+    /** Returns the positions of the replayed messages that enter the index only in {@link #finish}. */
+    protected Set<Long> unindexedPositions() {
+        return Set.of();
+    }
+
+    /** Returns the end of the sequence numbers that recovery must not change. Only they order entries among blocks. */
+    protected long keptNumbersEnd(int level) {
+        return blocks(level).isEmpty() ? 0 : levels[level].nextSequence();
+    }
+
+    /**
+     * Receives a record in which the queue has numbered its messages. A queue in the order of the journal finds one only
+     * if a repair has replaced its lost declaration, and does not need it.
+     */
+    public void onNumbered(List<IndexEntry> entries) {}
+
+    /** Returns what a repair must report if the messages of a lost index block get new sequence numbers. */
+    public List<String> findingsOfRenumbering(IndexBlock block, String queue) {
+        return List.of();
+    }
+
+    /** Returns what a repair must report if records are missing from the journal. */
+    public List<String> findingsOfGap(String queue) {
+        return List.of();
     }
 
     /** Returns the offset of the queue's clock. The wall clock measures the downtime, which is never negative. */
@@ -150,7 +150,7 @@ public final class RecoveredMessages {
         open(level).append(position, share, headerBytes, bodyBytes, expiresAtMillis, null);
     }
 
-    private PagedIndex open(int level) {
+    protected final PagedIndex open(int level) {
         if (levels[level] == null) {
             levels[level] = new PagedIndex();
         }
@@ -295,7 +295,7 @@ public final class RecoveredMessages {
             return;
         }
         PositionSet needed = new PositionSet();
-        Stream.of(possibleDuplicates, withoutOffset.keySet(), deadLetterMarks.keySet(), holds.acknowledged().keySet(),
+        Stream.of(possibleDuplicates, unindexedPositions(), deadLetterMarks.keySet(), holds.acknowledged().keySet(),
                 transfers == null ? Set.<Long>of() : transfers.positions())
                 .forEach(positions -> positions.forEach(position -> needed.add(finalPosition(position, moves))));
         blocks.apply(new RecoveredBlocks.Replay() {
@@ -354,10 +354,7 @@ public final class RecoveredMessages {
     /** Returns the unnumbered entry of a message whose index block is lost. Its header size is corrected on page-in. */
     public IndexEntry rebuildEntry(CommitRecord.Publish message) {
         long dueAt = SteadyClock.shift(message.notBeforeMillis(), clockOffsetMillis);
-        long expiresAt = options.stream()
-                ? Math.max(dueAt, message.publishedMillis() + clockOffsetMillis)
-                : QueueEntry.expiresAt(message.publishedMillis() + clockOffsetMillis, dueAt, message.ttlMillis(),
-                        options.messageTtlMillis());
+        long expiresAt = rebuiltTime(message.publishedMillis() + clockOffsetMillis, dueAt, message.ttlMillis());
         return new IndexEntry(ScheduledMessage.UNNUMBERED, message.position(),
                 BrokerJournal.share(message.payloadBytes(), message.queueIds().length), 0,
                 message.bodyBytes(), expiresAt, options.levelOf(message.priority()), dueAt);
@@ -400,9 +397,6 @@ public final class RecoveredMessages {
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
     public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
-        if (options.stream()) {
-            appendWithoutOffset();
-        }
         if (queueDeleted) {
             transfers = null;
             holds.byBranch().clear();
@@ -432,9 +426,7 @@ public final class RecoveredMessages {
             PagedIndex remaining = unchanged ? found : new PagedIndex();
             int[] count = expiring;
             int priority = level;
-            // Only their sequence numbers order the entries among the blocks.
-            long keptNumbersEnd =
-                    options.stream() ? recordedOffsetsEnd : blocks(level).isEmpty() ? 0 : found.nextSequence();
+            long keptNumbersEnd = keptNumbersEnd(level);
             remaining.skipTo(keptNumbersEnd);
             blocks(level).forEach(each -> count[priority] += (int) each.totals().expiring());
             found.forEachNumbered((sequence, position, share, headerBytes, bodyBytes, expires, message) -> {

@@ -28,7 +28,7 @@ final class ConsumerMemoryTracker {
     private static final int SHORTAGE_TIMEOUT_SECONDS = 2;
 
     /**
-     * A transaction or a reader of a stream that acknowledges only a full batch looks like a consumer that processes
+     * A consumer that acknowledges only a full batch looks like one that processes
      * prefetched messages.
      */
     private static final int BATCH_TIMEOUT_SECONDS = 30;
@@ -54,30 +54,26 @@ final class ConsumerMemoryTracker {
     /** Call directly after {@link QueueConsumer#onDelivered}. */
     void onDelivered(QueueConsumer consumer, Message message) {
         if (!consumer.isPresettled()) {
-            allowance(consumer).add(entryBytes(consumer, message));
+            allowance(consumer).add(queue.store().unackedBytes(message));
             mayBeExhausted |= allowance(consumer).isExhausted();
         }
         if (consumer.hasEnded()) {
             return;
         }
-        // Stalled readers must not use up the memory that the producers of their stream need.
-        if (queue.memory().isLow() || (consumer.stream() != null && queue.memory().isTight())) {
+        if (queue.store().isShortOfMemory()) {
             consumer.shrinkWindow();
         }
         if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {
             consumer.unsent().add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
                     message.chunks() != null && message.chunks().heapBytes() == 0,
-                    queue.memory().holdOutput(consumer.client(), message, consumer.leavesMessagesCharged()));
+                    queue.memory().holdOutput(consumer.client(), message,
+                            queue.store().leavesMessagesCharged(consumer)));
         }
-    }
-
-    private static int entryBytes(QueueConsumer consumer, Message message) {
-        return consumer.stream() == null ? UnackedAllowance.entryBytes(message) : UnackedAllowance.STREAM_ENTRY_BYTES;
     }
 
     /** Charges the unsent bytes that neither the queue nor a hold accounts for. This may resume producers. */
     void updateInFlight(QueueConsumer consumer) {
-        if (!consumer.leavesMessagesCharged()) {
+        if (!queue.store().leavesMessagesCharged(consumer)) {
             queue.memory().adjust(
                     consumer.unsent().recharge(consumer.hasEnded() ? 0 : consumer.unwrittenBytes()));
         }
@@ -91,16 +87,17 @@ final class ConsumerMemoryTracker {
     }
 
     private UnackedAllowance allowance(QueueConsumer consumer) {
-        if (consumer.allowance() == null) {
-            if (allowances == null) {
-                allowances = new IdentityHashMap<>(1);
-            }
-            UnackedAllowance allowance = allowances.computeIfAbsent(
-                    consumer.client(), client -> queue.services().newAllowance(holderOf(client), this::resume));
-            consumer.setAllowance(allowance);
-            allowance.addConsumers(consumer.hasEnded() ? 0 : 1);
+        if (consumer.allowance() instanceof UnackedAllowance own) {
+            return own;
         }
-        return consumer.allowance();
+        if (allowances == null) {
+            allowances = new IdentityHashMap<>(1);
+        }
+        UnackedAllowance allowance = allowances.computeIfAbsent(
+                consumer.client(), client -> queue.services().newAllowance(holderOf(client), this::resume));
+        consumer.setAllowance(allowance);
+        allowance.addConsumers(consumer.hasEnded() ? 0 : 1);
+        return allowance;
     }
 
     private void resume() {
@@ -138,8 +135,8 @@ final class ConsumerMemoryTracker {
     }
 
     private boolean isStalled(QueueConsumer consumer) {
-        return !consumer.limitReported() && consumer.isLocal() && consumer.awaitsAllowance() && queue.ready().size() > 0
-                && (consumer.stream() == null || consumer.cursor().next(0) < queue.ready().nextSequence(0));
+        return !consumer.limitReported() && consumer.isLocal() && consumer.awaitsAllowance()
+                && queue.store().hasMessagesFor(consumer);
     }
 
     /** Counts the timer's runs instead of reading the clock, so that a pause of the broker fails no consumer. */
@@ -162,7 +159,7 @@ final class ConsumerMemoryTracker {
             if (consumer.client().isProducerBlocked()) {
                 consumer.clientLoop().send(queue.loop(), () -> consumer.setStalledSeconds(0));
             } else if (accumulates || consumer.sink().isPulling()
-                    || (timedOut && (consumer.stream() != null || consumer.sink().isTransacted()))) {
+                    || (timedOut && queue.store().mayAwaitBatch(consumer))) {
                 consumer.clientLoop().send(queue.loop(), () -> {
                     if (consumer.stalledSeconds() > SHORTAGE_TIMEOUT_SECONDS && isStalled(consumer)) {
                         fail(consumer);
@@ -189,7 +186,7 @@ final class ConsumerMemoryTracker {
 
     void onSettled(QueueConsumer consumer, Message message) {
         if (consumer.allowance() != null) {
-            consumer.allowance().remove(entryBytes(consumer, message));
+            consumer.allowance().remove(queue.store().unackedBytes(message));
             removeIfUnused(consumer, consumer.allowance());
         }
         consumer.releaseIfUnused(queue.loop());

@@ -12,13 +12,13 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -38,9 +38,6 @@ public final class Dispatcher {
     private final ConsumerMemoryTracker consumerMemory;
     private final SelectorScanner scanner;
 
-    /** Null unless the queue is a stream. */
-    private final @Nullable StreamScanner streamScanner;
-
     private final QueuePager pager;
     private final SnapshotRef<Long> limitingRate = new SnapshotRef<>(0L);
     private boolean dispatching;
@@ -51,9 +48,8 @@ public final class Dispatcher {
     /** Whether consumers keep unused shared credit until the current page-in ends. */
     private boolean creditRetained;
 
-    public Dispatcher(QueueState queue, QueuePager pager, @Nullable StreamMessages stream) {
+    public Dispatcher(QueueState queue, QueuePager pager) {
         this.queue = queue;
-        this.streamScanner = stream == null ? null : new StreamScanner(queue, stream, pager, this);
         this.pager = pager;
         this.scanner = new SelectorScanner(queue, pager, this);
         this.gets = new PendingGets(queue, this);
@@ -168,13 +164,15 @@ public final class Dispatcher {
         }
         if (throttle != null && throttle.blocks(consumer)) {
             throttle.offerAfterPause(consumer);
-            return true;
+        } else {
+            queue.store().dispatchTo(consumer);
         }
-        if (streamScanner != null) {
-            streamScanner.request(consumer);
-            return true;
-        }
-        boolean filters = consumer.filters() || grouped;
+        return true;
+    }
+
+    /** Delivers the first ready message that the consumer can take, if there is one. */
+    public void dispatchReady(QueueConsumer consumer) {
+        boolean filters = consumer.filters() || queue.groups().anyReady();
         QueueEntry entry = filters ? nextFor(consumer) : nextUnexpired();
         if (entry == null) {
             if (!filters) {
@@ -184,21 +182,21 @@ public final class Dispatcher {
             if (filters && !consumer.isScanPending()) {
                 queue.consumers().onCaughtUp(consumer); // it rejoins the rotation after the next enqueue or read
             }
-            return true;
+            return;
         }
         if (!filters && !(consumer.linkRule() == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
             queue.consumers().startScanning(consumer);
-            return true;
+            return;
         }
         if (consumer.browses()) {
             deliverCopy(entry, consumer);
             queue.consumers().offer(consumer);
-            return true;
+            return;
         }
         QueueConsumer receiver = queue.groups().chooseConsumer(entry, consumer);
         if (receiver == null) {
             queue.consumers().offer(consumer);
-            return true;
+            return;
         }
         take(entry, receiver);
         queue.consumers().offer(receiver);
@@ -207,7 +205,6 @@ public final class Dispatcher {
             queue.consumers().keepTurn(consumer);
         }
         entry.deliver(queue.loop());
-        return true;
     }
 
     @Nullable
@@ -306,9 +303,7 @@ public final class Dispatcher {
         entry.assignTo(consumer);
         queue.observers().onDelivered(entry);
         ShardPath.inheritDeliveries(entry);
-        if (throttle != null) {
-            throttle.onDelivered(consumer);
-        }
+        chargeRate(consumer);
         consumer.onDelivered(entry.windowBytes());
         consumerMemory.onDelivered(consumer, entry.queuedMessage());
         queue.consumers().onDelivered(consumer, queue.groups().anyReady());
@@ -406,20 +401,20 @@ public final class Dispatcher {
         returnRetainedCredit();
     }
 
-    boolean canTake(QueueConsumer consumer) {
+    public boolean canTake(QueueConsumer consumer) {
         return (gets.isNext(consumer) || consumer.canTake() && queue.consumers().isEligible(consumer))
                 && !suspended && !isThrottled(consumer)
                 && !queue.dequeue().isDeadLetterBacklogFull();
     }
 
-    void offer(QueueConsumer consumer) {
+    public void offer(QueueConsumer consumer) {
         if (!consumer.hasEnded()) {
             queue.consumers().offer(consumer);
         }
     }
 
     /** Runs an action that delivers messages, guarded against re-entrant dispatch. */
-    void whileDispatching(Runnable action) {
+    public void whileDispatching(Runnable action) {
         dispatching = true;
         try {
             action.run();
@@ -428,7 +423,7 @@ public final class Dispatcher {
         }
     }
 
-    void onScanCompleted() {
+    public void onScanCompleted() {
         if (!queue.isRemoved()) {
             dispatch();
         }
@@ -451,56 +446,28 @@ public final class Dispatcher {
     /** Delivers a copy to a browser. */
     void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
         QueueEntry copy = entry.copy();
-        copy.assignTo(consumer);
-        queue.observers().onCopyDelivered(copy);
-        consumer.onDelivered(copy.windowBytes());
-        consumerMemory.onDelivered(consumer, copy.queuedMessage());
-        consumerMemory.updateInFlight(consumer);
-        queue.counters().add(Counter.DELIVERED, 1);
+        assignCopy(copy, consumer);
         if (consumer.copies() != null && consumer.copies().add(copy)) {
             queue.memory().adjust(UnsettledCopies.COPY_BYTES);
         }
         copy.deliver(queue.loop());
     }
 
-    /** Delivers a message that stays in the stream. */
-    void deliverFromStream(QueueEntry entry, QueueConsumer consumer) {
-        entry.assignTo(consumer);
-        queue.observers().onCopyDelivered(entry);
-        if (!consumer.isPresettled()) {
-            entry.markUnsettledInStream();
-        }
+    /** Assigns an entry whose message stays in the queue, and charges the consumer's credit, window and memory. */
+    public void assignCopy(QueueEntry copy, QueueConsumer consumer) {
+        copy.assignTo(consumer);
+        queue.observers().onCopyDelivered(copy);
+        consumer.onDelivered(copy.windowBytes());
+        consumerMemory.onDelivered(consumer, copy.queuedMessage());
+        consumerMemory.updateInFlight(consumer);
+        queue.counters().add(Counter.DELIVERED, 1);
+    }
+
+    /** Counts a delivery against the dispatch rate. */
+    public void chargeRate(QueueConsumer consumer) {
         if (throttle != null) {
             throttle.onDelivered(consumer);
         }
-        consumer.onDelivered(entry.windowBytes());
-        consumerMemory.onDelivered(consumer, entry.queuedMessage());
-        consumerMemory.updateInFlight(consumer);
-        queue.onDispatched(entry);
-        queue.rates().countOut();
-        queue.counters().add(Counter.DELIVERED, 1);
-        entry.deliver(queue.loop());
-    }
-
-    /** Any outcome frees the consumer's prefetch. Only a message that has not reached the client is sent again. */
-    public void settleInStream(QueueEntry entry, Outcome outcome, @Nullable Completion completion) {
-        QueueConsumer consumer = entry.assignedConsumer();
-        consumer.onSettled(entry.windowBytes());
-        onSettled(entry);
-        if (outcome == Outcome.RELEASED && !consumer.hasEnded()) {
-            consumer.cursor().onRequeued(0, entry.sequence());
-        } else if (outcome == Outcome.ACCEPTED) {
-            queue.rates().countAcknowledged();
-        }
-        if (completion != null) {
-            completion.succeed(queue.loop());
-        }
-        reoffer(consumer);
-    }
-
-    /** Returns how many messages the retention of a stream has removed ahead of its consumers, once for each. */
-    public long missedMessages() {
-        return streamScanner == null ? 0 : streamScanner.missedMessages();
     }
 
     /** Applies the outcome of one of a consumer's {@link UnsettledCopies}. */
@@ -546,7 +513,7 @@ public final class Dispatcher {
     }
 
     /** Returns the unused shared credit of those consumers that do not wait for a scan. */
-    void returnUnusedCredit(List<QueueConsumer> consumers) {
+    public void returnUnusedCredit(List<QueueConsumer> consumers) {
         for (QueueConsumer consumer : consumers) {
             if (!consumer.isScanPending()) {
                 consumer.returnUnusedCredit(queue.loop());
@@ -563,7 +530,7 @@ public final class Dispatcher {
         reoffer(consumer);
     }
 
-    void onSettled(QueueEntry entry) {
+    public void onSettled(QueueEntry entry) {
         consumerMemory.onSettled(entry.assignedConsumer(), entry.queuedMessage());
     }
 
@@ -572,16 +539,8 @@ public final class Dispatcher {
         consumerMemory.failStalledConsumers();
     }
 
-    public void onConsumerAdded(QueueConsumer consumer) {
-        if (streamScanner != null) {
-            streamScanner.add(consumer);
-        }
-    }
-
     public void onConsumerEnded(QueueConsumer consumer) {
-        if (streamScanner != null) {
-            streamScanner.remove(consumer);
-        }
+        queue.store().onConsumerEnded(consumer);
         consumerMemory.onEnded(consumer);
     }
 
@@ -603,12 +562,7 @@ public final class Dispatcher {
         drains.check();
     }
 
-    /**
-     * Returns whether a draining consumer has received everything that is available to it.
-     *
-     * @param pageInTarget the page-in count that covers all messages present when the drain began
-     * @param ends each level's next sequence number at that time, which ends a scan
-     */
+    /** See {@link QueueStore#isDrained}. */
     boolean isDrained(QueueConsumer consumer, long pageInTarget, long[] ends) {
         if (queue.isRemoved()) {
             return true;
@@ -620,15 +574,7 @@ public final class Dispatcher {
                 || queue.dequeue().isDeadLetterBacklogFull()) {
             return true;
         }
-        if (streamScanner != null) {
-            return consumer.cursor().hasReached(ends) || !pager.mayScan();
-        }
-        // With an open window it has already received every resident match.
-        if (consumer.isScanPending() && consumer.isWindowOpen()) {
-            return !consumer.cursor().yielded() && !pager.mayScan() || consumer.cursor().hasReached(ends);
-        }
-        return consumer.isWindowOpen()
-                && (!pager.isLoading() || pager.loaded() >= pageInTarget);
+        return queue.store().isDrained(consumer, pageInTarget, ends);
     }
 
     /** Delivers the first ready message or runs {@code ifEmpty}; asynchronously if a page-in is needed. */

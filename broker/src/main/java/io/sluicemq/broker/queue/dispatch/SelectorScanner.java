@@ -26,13 +26,13 @@ import org.jspecify.annotations.Nullable;
  * <p>At most one read is in flight. A consumer with capacity and no resident match awaits a read or is caught up.
  */
 @LoopOwned
-final class SelectorScanner {
+public final class SelectorScanner {
 
     private static final int MAX_BATCH = 1024;
     /** Resident messages examined per loop iteration, so that other work is not delayed. */
     private static final int MAX_SCANNED = 4096;
     /** Cheaper evaluations are bounded by their number alone, so that ordinary selectors cause no extra yields. */
-    static final long MIN_COUNTED_COST = 1024;
+    public static final long MIN_COUNTED_COST = 1024;
 
     /** The messages that a consumer with search keys examines before it consults the index again. */
     private static final int SEARCH_STEP = 4;

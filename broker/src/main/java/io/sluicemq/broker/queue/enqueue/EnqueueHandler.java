@@ -8,7 +8,6 @@ import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.stream.StreamMessages;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -49,15 +48,11 @@ public final class EnqueueHandler {
     /** Null unless this is a last-value queue. */
     private final @Nullable LastValueIndex lastValues;
 
-    /** Null unless the queue is a stream. */
-    private final @Nullable StreamMessages stream;
-
     private final QueuePager pager;
 
     public EnqueueHandler(
             QueueState queue, QueuePager pager, ExpiryScheduler expiry, Dispatcher dispatcher,
-            SlowConsumerDetector slowConsumers, @Nullable LastValueIndex lastValues, @Nullable StreamMessages stream) {
-        this.stream = stream;
+            SlowConsumerDetector slowConsumers, @Nullable LastValueIndex lastValues) {
         this.queue = queue;
         this.pager = pager;
         this.expiry = expiry;
@@ -100,16 +95,13 @@ public final class EnqueueHandler {
             queue.dequeue().refuse(message, position, share);
             return rejection;
         }
-        if (!add(message, position, share)) {
+        if (!queue.store().add(message, position, share)) {
             return new BrokerError.AddressFull(queue.name(), queue.account().virtualHost(),
                     "the journal has no capacity");
         }
         if (producer != null) {
             overflow.onEnqueued(producer);
-        }
-        if (producer != null && stream == null && queue.consumers().hasLocal() && queue.ready().size() > 0
-                && !queue.isPaused()) {
-            queue.throttle().onEnqueued(producer, queue.ready().size(), queue.pending().bodyBytes());
+            queue.store().onProduced(producer);
         }
         return null;
     }
@@ -126,7 +118,7 @@ public final class EnqueueHandler {
             } else {
                 Message message = withOwnCharge(each.message());
                 if (admit(message, location, share, reserved)) {
-                    add(message, location, share);
+                    queue.store().add(message, location, share);
                 }
             }
         }
@@ -170,12 +162,12 @@ public final class EnqueueHandler {
                 queue.ready().level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
                 queue.clock().fromWall(message.notBeforeMillis()), null, charge);
-        if (isEarly(message.notBeforeMillis())) {
+        if (queue.store().isEarly(message.notBeforeMillis())) {
             scheduled.add(entry);
             scheduled.startTimer();
             queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         } else {
-            appendPaged(entry);
+            queue.store().appendPaged(entry);
         }
     }
 
@@ -210,66 +202,25 @@ public final class EnqueueHandler {
                 && publisherId == queue.owner().connectionId();
     }
 
-    /** The broker's own streams record a message when it is published, whatever its delivery time. */
-    private boolean isEarly(long notBeforeMillis) {
-        return notBeforeMillis != 0 && notBeforeMillis > queue.loop().currentTimeMillis()
-                && (stream == null || queue.kind().isDeclaredByClients());
-    }
-
-    /** Returns false if the message was dropped, because it has no record and a stream could not write one. */
-    private boolean add(Message message, long position, int share) {
-        if (stream == null || position != QueueEntry.NOT_JOURNALED) {
-            addOrSchedule(message, position, share);
-            return true;
-        }
-        long written = queue.journal().writeDurable(message);
-        if (written < 0) {
-            queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
-            queue.account().recordRejected();
-            queue.dequeue().releaseRejected(message, position, share, true);
-        } else {
-            addOrSchedule(message, written, queue.journal().lastRecordBytes());
-        }
-        return written >= 0;
-    }
-
-    private void addOrSchedule(Message message, long position, int share) {
+    /** Schedules a message that the store has accepted, or passes it back to be appended. */
+    public void appendOrSchedule(Message message, long position, int share) {
         queue.observers().onEnqueued(message, position);
         queue.rates().countIn();
         long expiresAt = expiry.expiresAt(message);
-        if (isEarly(message.notBeforeMillis())) {
+        if (queue.store().isEarly(message.notBeforeMillis())) {
             scheduled.add(queue.ready().level(message.priority()), message, position, share, expiresAt);
             queue.counters().add(Counter.DELAYED_MESSAGES, 1);
-        } else if (stream != null) {
-            stream.append(position, share, message.headerBytes(), message.bodyBytes());
-            releaseTopicCharge(message.charge());
-            queue.memory().releaseUnretained(message);
-            expiry.trackPaged();
-            overflow.dropOverflow();
         } else {
-            append(message, position, share, expiresAt, false);
+            queue.store().append(message, position, share, expiresAt);
         }
     }
 
-    private void appendPaged(ScheduledMessage entry) {
-        if (stream == null) {
-            pager.appendScheduled(entry);
-            queue.pending().onAdded(entry.bodyBytes(), entry.expiresAtMillis());
-        } else {
-            stream.append(entry.location(), entry.share(), entry.headerBytes(), entry.bodyBytes());
-            releaseTopicCharge(entry.charge());
-        }
-    }
-
-    /** No consumer of a stream would release the capacity. The record of a chunked body holds its chunks. */
-    private void releaseTopicCharge(@Nullable MessageCapacityCharge charge) {
-        if (charge != null) {
-            charge.onRemoved(queue.loop());
-        }
-    }
-
-    /** @param waited whether the message was scheduled and so may have expired already */
-    private void append(Message message, long position, int share, long expiresAt, boolean waited) {
+    /**
+    * Dispatches a message, or makes it ready in memory or in the paged index.
+    *
+    * @param waited whether the message was scheduled and so may have expired already
+    */
+    public void append(Message message, long position, int share, long expiresAt, boolean waited) {
         int level = queue.ready().level(message.priority());
         if (dispatcher.tryDispatchDirectly(message, level, position, share, expiresAt, waited)) {
             return;
@@ -322,7 +273,7 @@ public final class EnqueueHandler {
             append(entry.message(), QueueEntry.NOT_JOURNALED, 0, entry.expiresAtMillis(), true);
             return;
         }
-        appendPaged(entry);
+        queue.store().appendPaged(entry);
     }
 
     void onBatchEnd() {

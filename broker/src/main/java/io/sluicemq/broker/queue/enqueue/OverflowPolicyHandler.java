@@ -8,7 +8,6 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
@@ -59,9 +58,6 @@ public final class OverflowPolicyHandler {
     /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
     private @Nullable Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
-
-    /** The size to which a stream is being shrunk once. */
-    private long shrinkToBytes = Long.MAX_VALUE;
 
     private final QueuePager pager;
 
@@ -300,25 +296,9 @@ public final class OverflowPolicyHandler {
         }
     }
 
-    public void shrinkStream(long maxBytes) {
-        shrinkToBytes = Math.min(shrinkToBytes, maxBytes);
-        dropOverflow();
-    }
-
-    /** A stream also counts headers, so that empty messages are limited too. It keeps its newest message. */
-    private boolean exceedsLengthLimit() {
-        int messages = queue.ready().size();
-        if (!queue.options().stream()) {
-            return messages > 0 && limit.isExceededBy(messages, queue.pending().bodyBytes());
-        }
-        // The size of a history also covers the overhead of its records.
-        long bytes = queue.ready().sizeBytes()
-                - (queue.kind() == QueueKind.HISTORY ? 0 : (long) Message.OVERHEAD_BYTES * messages);
-        if (messages > 0 && bytes > shrinkToBytes) {
-            return true;
-        }
-        shrinkToBytes = Long.MAX_VALUE;
-        return messages > 1 && limit.isExceededBy(messages, bytes);
+    /** Returns whether the number or the bodies of the ready messages exceed the length limit. */
+    public boolean exceedsLengthLimit() {
+        return queue.ready().size() > 0 && limit.isExceededBy(queue.ready().size(), queue.pending().bodyBytes());
     }
 
     /** Drops messages beyond the length limit, unless the overflow policy rejects publishes instead. */
@@ -330,8 +310,7 @@ public final class OverflowPolicyHandler {
             onLengthChanged(); // a scheduled message may have gone directly to a consumer
             return;
         }
-        for (int remaining = MAX_DROPS_PER_ITERATION;
-                exceedsLengthLimit();
+        for (int remaining = MAX_DROPS_PER_ITERATION; queue.store().exceedsLengthLimit();
                 remaining--) {
             if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue().mustDeferEviction()) {
                 return;

@@ -34,9 +34,6 @@ public final class ConsumerCursor {
     /** The matching work that its last turn paid for and that it has not used yet. */
     private long prepaidCost;
 
-    /** In a stream, the time in epoch milliseconds whose offset has yet to be found; otherwise 0. */
-    private long seekMillis;
-
     public int readLevel() {
         return readLevel;
     }
@@ -75,14 +72,6 @@ public final class ConsumerCursor {
 
     public void setPrepaidCost(long prepaidCost) {
         this.prepaidCost = prepaidCost;
-    }
-
-    public long seekMillis() {
-        return seekMillis;
-    }
-
-    public void setSeekMillis(long seekMillis) {
-        this.seekMillis = seekMillis;
     }
 
     public boolean awaitsRead() {

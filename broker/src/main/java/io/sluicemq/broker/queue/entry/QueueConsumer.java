@@ -12,7 +12,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.routing.matching.SearchKey;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
-import io.sluicemq.broker.settings.options.StreamSubscription;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -131,8 +130,6 @@ public final class QueueConsumer {
 
     /** Null unless it acknowledges the messages of a non-destructive queue. */
     private @Nullable UnsettledCopies copies;
-    /** Null unless it reads a stream. */
-    private @Nullable StreamSubscription stream;
 
     /** Null unless its address limits the prefetch. */
     private @Nullable PrefetchWindow prefetchWindow;
@@ -143,7 +140,7 @@ public final class QueueConsumer {
     /** The matching work that {@link #linkRule} needed for the latest message. */
     private long linkRuleCost;
 
-    /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
+    /** Whether its queue's store, its constraint or its link rule keeps it from taking the head of the queue. */
     private boolean scans;
 
     /** Whether its get or drain waits for a message from another partition. */
@@ -267,10 +264,6 @@ public final class QueueConsumer {
         return copies;
     }
 
-    public @Nullable StreamSubscription stream() {
-        return stream;
-    }
-
     public @Nullable PrefetchWindow prefetchWindow() {
         return prefetchWindow;
     }
@@ -324,11 +317,6 @@ public final class QueueConsumer {
         copies = new UnsettledCopies(connectionMemory);
     }
 
-    /** Makes it the consumer of a stream. Call before it subscribes. */
-    public void readStream(StreamSubscription subscription) {
-        stream = subscription;
-    }
-
     /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
     public void holdDeliveries(Loop queueLoop, Consumer<Runnable> whenDurable) {
         held = new HeldDeliveries(queueLoop, whenDurable);
@@ -374,11 +362,6 @@ public final class QueueConsumer {
     /** Returns whether deliveries count as accepted when sent. */
     public boolean isPresettled() {
         return spec.settled() || spec.browseOnly();
-    }
-
-    /** Returns whether the queue keeps a delivered message in message memory until it is settled or paged out. */
-    public boolean leavesMessagesCharged() {
-        return !isPresettled() && stream == null;
     }
 
     public boolean browses() {
@@ -455,14 +438,13 @@ public final class QueueConsumer {
 
     /** Returns whether it scans for messages instead of taking the head of the queue. */
     public boolean filters() {
-        return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly() || stream != null;
+        return spec.noLocal() || refusals > 0 || scans || spec.filter() != null || spec.browseOnly();
     }
 
     /** Returns the work of {@link #matches}, in units of {@link MessageFilter#cost}. */
     public long matchCost(QueueEntry entry) {
         return (spec.filter() == null ? 0 : spec.filter().cost(entry.queuedMessage()))
                 + linkRuleCost
-                + (stream == null || stream.filterValues().isEmpty() ? 0 : entry.queuedMessage().headerBytes())
                 + (constraint == null ? 0 : constraint.cost(entry.queuedMessage()));
     }
 
@@ -486,7 +468,6 @@ public final class QueueConsumer {
         Message message = entry.queuedMessage();
         return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
                 && (spec.filter() == null || spec.filter().matches(entry.owner().propertiesOf(message)))
-                && (stream == null || stream.matches(message))
                 && !entry.isRefusedBy(this)
                 && canReceive(entry)
                 && (linkRule == null || linkRule.test(entry));

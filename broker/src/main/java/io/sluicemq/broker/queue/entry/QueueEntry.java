@@ -39,9 +39,6 @@ public final class QueueEntry implements Delivery, Runnable {
     /** The {@link #slot} of an unsettled copy. A field of its own would add 8 bytes to the padded entry. */
     private static final long COPY_SLOT = Long.MIN_VALUE;
 
-    /** Replaces the message of every delivery that a stream has sent, because no outcome needs it. */
-    private static final Message SENT_FROM_STREAM = Message.placeholder(0, 0, 0);
-
     private static final Outcome[] OUTCOMES = Outcome.values();
 
     private final QueueEntryOwner queue;
@@ -87,7 +84,7 @@ public final class QueueEntry implements Delivery, Runnable {
      * a message that is or was paged out, as in the paged index.
      */
     private long position = NOT_JOURNALED;
-    /** Bytes of its record that this entry accounts for. In a delivery from a stream, the size of the message. */
+    /** Bytes of its record that this entry accounts for. In an unsettled copy, the size of the message. */
     private int share;
     /** Links in the list of unacknowledged messages. */
     private @Nullable QueueEntry previous;
@@ -266,17 +263,13 @@ public final class QueueEntry implements Delivery, Runnable {
         };
     }
 
-    /** Returns whether it comes from a stream or is one of the {@link UnsettledCopies}, so that no outcome removes it. */
+    /** Returns whether the consumer must settle it although no outcome removes its message from the queue. */
     public boolean isUnsettledCopy() {
         return slot == COPY_SLOT;
     }
 
     public void markUnsettledCopy() {
         slot = COPY_SLOT;
-    }
-
-    public void markUnsettledInStream() {
-        markUnsettledCopy();
         share = message.sizeBytes();
     }
 
@@ -373,7 +366,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public void releaseMessage() {
         delivered = null;
         if (isUnsettledCopy()) {
-            message = assignedConsumer().stream() == null ? message.withoutContent() : SENT_FROM_STREAM;
+            message = queue.placeholderOf(message);
         } else if (assignedConsumer().hasEnded()) {
             // Gets and ended consumers report no written bytes, which would otherwise notify the queue.
             queue.loop().execute(queue::onMessageReleased);
@@ -417,7 +410,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public long streamOffset() {
-        return queue.options().stream() ? sequence : NO_OFFSET;
+        return queue.offsetOf(this);
     }
 
     @Override
@@ -469,8 +462,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public int windowBytes() {
-        Message current = message;
-        return current == SENT_FROM_STREAM ? share : current.sizeBytes();
+        return isUnsettledCopy() ? share : message.sizeBytes();
     }
 
     @Override

@@ -31,6 +31,12 @@ public interface QueueEntryOwner {
     /** Returns the account in which publishers reserve capacity before they enqueue. */
     CapacityAccount account();
 
+    /** Returns the {@link Delivery#streamOffset} of an entry. */
+    long offsetOf(QueueEntry entry);
+
+    /** Returns what an unsettled copy keeps of a message that has been sent. */
+    Message placeholderOf(Message message);
+
     /** Returns the decoded properties of a message, which the queue's selectors share. Call on the queue's loop. */
     MessageProperties propertiesOf(Message message);
 

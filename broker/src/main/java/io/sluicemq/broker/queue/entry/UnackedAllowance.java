@@ -13,9 +13,6 @@ import java.util.function.IntConsumer;
 @LoopOwned
 public final class UnackedAllowance {
 
-    /** A delivery from a stream keeps only its entry and a slot in the protocol's table. */
-    public static final int STREAM_ENTRY_BYTES = 128;
-
     /** Small, because a client can have any number of allowances. */
     private static final long MIN_BYTES = 4 << 10;
 

@@ -56,10 +56,9 @@ public final class ExpiryScheduler {
 
     /** @param ttlMillis the message's own time-to-live, or {@link Message#NO_TTL} */
     public long expiresAt(long ttlMillis, long notBeforeMillis) {
-        return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL || queue.options().stream()
+        return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL
                 ? QueueEntry.NEVER
-                : QueueEntry.expiresAt(queue.clock().millis(), queue.clock().fromWall(notBeforeMillis), ttlMillis,
-                        queueTtl);
+                : queue.store().expiresAt(notBeforeMillis, ttlMillis, queueTtl);
     }
 
     /** Returns whether a message may expire earlier than those ahead of it. */
@@ -104,7 +103,7 @@ public final class ExpiryScheduler {
             suspended = false;
             startTimer(queue.clock().millis(), queue.clock().millis());
         } else if (!suspended && pagedMayExpire()) {
-            long next = SteadyClock.shift(paged.nextExpiry(), retentionMillis());
+            long next = SteadyClock.shift(paged.nextExpiry(), queue.store().retentionMillis());
             if (next < timerMillis) {
                 startTimer(next, queue.clock().millis());
             }
@@ -112,12 +111,7 @@ public final class ExpiryScheduler {
     }
 
     private boolean pagedMayExpire() {
-        return queue.pending().hasExpiring() && retentionMillis() != QueueOptions.NONE;
-    }
-
-    /** Returns how long a message outlives the time in its index entry, which in a stream is that of the append. */
-    private long retentionMillis() {
-        return queue.options().stream() ? queue.options().maxAgeMillis() : 0;
+        return queue.pending().hasExpiring() && queue.store().retentionMillis() != QueueOptions.NONE;
     }
 
     /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
@@ -159,7 +153,8 @@ public final class ExpiryScheduler {
             startTimer(entry.steadyExpiryMillis(), now);
         }
         if (pagedMayExpire()) {
-            paged.expireDue(now - retentionMillis(), queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
+            paged.expireDue(now - queue.store().retentionMillis(),
+                    queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
             trackPaged();
         }
     }

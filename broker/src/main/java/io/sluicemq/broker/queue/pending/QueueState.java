@@ -291,6 +291,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return removed;
     }
 
+    public abstract QueueStore store();
+
     /** Returns the broker's counters for a change of traffic. The call schedules the queue's next history sample. */
     public abstract QueueCounters counters();
 

@@ -251,7 +251,7 @@ public final class LoopDiskTracker {
             // The ratio of free to used space falls from 1 as the disk fills, so the steps grow.
             long keptBytes =
                     (long) (bytes * Math.min(MAX_KEPT_HISTORY, (double) shares.freeBytes() / shares.usedBytes()));
-            loop.execute(() -> stream.shrinkStream(keptBytes));
+            loop.execute(() -> stream.shrink(keptBytes));
         }
     }
 

@@ -10,16 +10,16 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the arguments of a queue declaration, checking their types and ranges. */
-record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Object> values) {
+public record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Object> values) {
 
     /** About 100 years, which timers can still represent. */
     static final long MAX_MILLIS = 3_155_760_000_000L;
 
-    boolean has(String name) {
+    public boolean has(String name) {
         return values.get(name) != null;
     }
 
-    InvalidQueueArgumentException invalid(String name, String reason) {
+    public InvalidQueueArgumentException invalid(String name, String reason) {
         return new InvalidQueueArgumentException(
                 new BrokerError.InvalidArgument(Kind.QUEUE, queue, virtualHost, name, reason));
     }
@@ -76,7 +76,7 @@ record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Ob
         return identity;
     }
 
-    boolean flag(String name) throws InvalidQueueArgumentException {
+    public boolean flag(String name) throws InvalidQueueArgumentException {
         Object value = values.get(name);
         if (value == null) {
             return false;

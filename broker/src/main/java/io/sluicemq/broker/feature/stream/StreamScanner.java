@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.dispatch;
+package io.sluicemq.broker.feature.stream;
 
 import static java.util.Objects.requireNonNull;
 
@@ -7,17 +7,18 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.stream.StreamBatch;
-import io.sluicemq.broker.feature.stream.StreamMessages;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.dispatch.SelectorScanner;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.settings.options.StreamSubscription;
 import java.util.ArrayList;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -37,11 +38,25 @@ final class StreamScanner {
     /** After this much work for one read, the remaining consumers wait for another, so that the loop is not delayed. */
     private static final int MAX_EXAMINED = 4096;
 
+    private static final class Reader {
+        private final QueueConsumer consumer;
+        private final StreamSubscription subscription;
+
+        /** The time in epoch milliseconds whose offset has yet to be found. */
+        private long seekMillis = StreamMessages.ANY_TIME;
+
+        Reader(QueueConsumer consumer, StreamSubscription subscription) {
+            this.consumer = consumer;
+            this.subscription = subscription;
+        }
+    }
+
     private final QueueState queue;
     private final StreamMessages stream;
     private final QueuePager pager;
     private final Dispatcher dispatcher;
-    private final SequencedSet<QueueConsumer> waiting = new LinkedHashSet<>();
+    private final Map<QueueConsumer, Reader> readers = new IdentityHashMap<>(1);
+    private final SequencedSet<Reader> waiting = new LinkedHashSet<>();
     private final LogRateLimiter missLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private boolean reading;
     private long missedMessages;
@@ -58,15 +73,18 @@ final class StreamScanner {
     }
 
     /** Sets the cursor of a new consumer. */
-    void add(QueueConsumer consumer) {
-        long offset = switch (requireNonNull(consumer.stream()).start()) {
+    void add(QueueConsumer consumer, StreamSubscription subscription) {
+        Reader reader = new Reader(consumer, subscription);
+        readers.put(consumer, reader);
+        consumer.setScans(true);
+        long offset = switch (subscription.start()) {
             case StreamSubscription.Start.AtOffset start -> start.offset();
             case StreamSubscription.Start.AtNext _ -> stream.nextOffset();
             case StreamSubscription.Start.AtLast _ -> stream.nextOffset() - 1;
             case StreamSubscription.Start.AtTime start when stream.endsBefore(start.epochMillis()) ->
                 stream.nextOffset();
             case StreamSubscription.Start.AtTime start -> {
-                consumer.cursor().setSeekMillis(start.epochMillis());
+                reader.seekMillis = start.epochMillis();
                 yield 0;
             }
         };
@@ -74,7 +92,9 @@ final class StreamScanner {
     }
 
     void remove(QueueConsumer consumer) {
-        stopWaiting(consumer);
+        if (readers.remove(consumer) instanceof Reader reader) {
+            stopWaiting(reader);
+        }
         queue.loop().execute(stream::trimCache);
     }
 
@@ -85,14 +105,14 @@ final class StreamScanner {
             consumer.setMayMatch(false);
         } else if (!cursor.yielded()) {
             cursor.setReadLevel(0);
-            waiting.add(consumer);
+            waiting.add(requireNonNull(readers.get(consumer)));
             scheduleRead();
         }
     }
 
-    private void stopWaiting(QueueConsumer consumer) {
-        consumer.cursor().setReadLevel(-1);
-        waiting.remove(consumer);
+    private void stopWaiting(Reader reader) {
+        reader.consumer.cursor().setReadLevel(-1);
+        waiting.remove(reader);
     }
 
     /** The read starts at the end of the iteration, so that it covers the credit of a batch of acknowledgements. */
@@ -105,15 +125,15 @@ final class StreamScanner {
 
     private void read() {
         while (!waiting.isEmpty()) {
-            QueueConsumer first = waiting.getFirst();
+            Reader reader = waiting.getFirst();
+            QueueConsumer first = reader.consumer;
             if (pager.mayScan() && dispatcher.canTake(first)) {
-                ConsumerCursor cursor = first.cursor();
-                stream.read(cursor.next(0), cursor.seekMillis(), batchSize(first),
+                stream.read(first.cursor().next(0), reader.seekMillis, batchSize(first),
                         batchBytes(first),
-                        batch -> onRead(first, batch));
+                        batch -> onRead(reader, batch));
                 return;
             }
-            stopWaiting(first); // it is offered again when it has capacity, or after the back-off
+            stopWaiting(reader); // it is offered again when it has capacity, or after the back-off
             first.returnUnusedCredit(queue.loop());
         }
         reading = false;
@@ -129,21 +149,21 @@ final class StreamScanner {
                 MAX_BATCH);
     }
 
-    private void onRead(QueueConsumer first, StreamBatch batch) {
-        if (first.cursor().seekMillis() != StreamMessages.ANY_TIME && batch.located()) {
-            first.cursor().setSeekMillis(StreamMessages.ANY_TIME);
-            first.cursor().advanceTo(0, batch.start());
+    private void onRead(Reader first, StreamBatch batch) {
+        if (first.seekMillis != StreamMessages.ANY_TIME && batch.located()) {
+            first.seekMillis = StreamMessages.ANY_TIME;
+            first.consumer.cursor().advanceTo(0, batch.start());
         }
         List<QueueConsumer> served = new ArrayList<>();
         dispatcher.whileDispatching(() -> {
             int examined = 0;
-            for (QueueConsumer consumer : List.copyOf(waiting)) {
+            for (Reader reader : List.copyOf(waiting)) {
                 if (examined >= MAX_EXAMINED) {
                     break;
-                } else if (!consumer.hasEnded() && (consumer == first || isInRange(consumer, batch))) {
-                    examined += 1 + offer(consumer, batch);
-                    stopWaiting(consumer);
-                    served.add(consumer);
+                } else if (!reader.consumer.hasEnded() && (reader == first || isInRange(reader, batch))) {
+                    examined += 1 + offer(reader, batch);
+                    stopWaiting(reader);
+                    served.add(reader.consumer);
                 }
             }
         });
@@ -152,9 +172,9 @@ final class StreamScanner {
         scheduleRead();
     }
 
-    private static boolean isInRange(QueueConsumer consumer, StreamBatch batch) {
-        long next = consumer.cursor().next(0);
-        return consumer.cursor().seekMillis() == StreamMessages.ANY_TIME && next >= batch.start()
+    private static boolean isInRange(Reader reader, StreamBatch batch) {
+        long next = reader.consumer.cursor().next(0);
+        return reader.seekMillis == StreamMessages.ANY_TIME && next >= batch.start()
                 && next < batch.next();
     }
 
@@ -165,7 +185,8 @@ final class StreamScanner {
     }
 
     /** Delivers the messages of a batch that the consumer wants and can take, and returns how many it has examined. */
-    private int offer(QueueConsumer consumer, StreamBatch batch) {
+    private int offer(Reader reader, StreamBatch batch) {
+        QueueConsumer consumer = reader.consumer;
         ConsumerCursor cursor = consumer.cursor();
         if (!batch.located()) {
             return 0;
@@ -177,7 +198,7 @@ final class StreamScanner {
         // A consumer on this loop may release a delivery at once, which moves its cursor back.
         for (int i = 0; i < batch.messages().size() && cursor.next(0) >= covered; i++) {
             cursor.skipTo(0, batch.offset(i)); // a quarantined message leaves a gap
-            if (cursor.next(0) == batch.offset(i) && tryExamine(consumer, batch.messages().get(i), batch.offset(i))) {
+            if (cursor.next(0) == batch.offset(i) && tryExamine(reader, batch.messages().get(i), batch.offset(i))) {
                 examined++;
             }
             covered = batch.offset(i) + 1;
@@ -190,19 +211,31 @@ final class StreamScanner {
         return examined;
     }
 
-    private boolean tryExamine(QueueConsumer consumer, Message message, long offset) {
+    private boolean tryExamine(Reader reader, Message message, long offset) {
+        QueueConsumer consumer = reader.consumer;
         if (!dispatcher.canTake(consumer) || (message.chunks() != null && offset < stream.firstOffset())) {
             return false; // retention may have released the body during the read
         }
         QueueEntry entry = new QueueEntry(queue, message, offset, QueueEntry.NEVER);
-        if (mustYield(consumer, consumer.matchCost(entry))) {
+        if (mustYield(consumer, consumer.matchCost(entry) + reader.subscription.cost(message))) {
             return false;
         }
         consumer.cursor().markScanned(0, offset);
-        if (consumer.matches(entry)) {
-            dispatcher.deliverFromStream(entry, consumer);
+        if (reader.subscription.matches(message) && consumer.matches(entry)) {
+            deliver(entry, consumer);
         }
         return true;
+    }
+
+    private void deliver(QueueEntry entry, QueueConsumer consumer) {
+        if (!consumer.isPresettled()) {
+            entry.markUnsettledCopy();
+        }
+        dispatcher.chargeRate(consumer);
+        dispatcher.assignCopy(entry, consumer);
+        queue.onDispatched(entry);
+        queue.rates().countOut();
+        entry.deliver(queue.loop());
     }
 
     /** Pays for evaluating the consumer's filters, or returns true and continues on its next turn. */

@@ -1,11 +1,14 @@
-package io.sluicemq.broker.settings.options;
+package io.sluicemq.broker.feature.stream;
 
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.Timestamp;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.broker.settings.options.ArgumentReader;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import io.sluicemq.broker.settings.options.QueueOptions.InvalidQueueArgumentException;
+import io.sluicemq.broker.settings.options.StreamArguments;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.HashSet;
@@ -22,9 +25,9 @@ import org.jspecify.annotations.Nullable;
  * @param filterValues empty if the consumer receives every message
  * @param matchesUnfiltered whether it also receives the messages that have no filter value
  */
-public record StreamSubscription(Start start, Set<String> filterValues, boolean matchesUnfiltered) {
+record StreamSubscription(Start start, Set<String> filterValues, boolean matchesUnfiltered) {
     /** Selects the first message. */
-    public sealed interface Start {
+    sealed interface Start {
         /** The first message with at least this offset, which may not exist yet. */
         record AtOffset(long offset) implements Start {}
 
@@ -37,7 +40,7 @@ public record StreamSubscription(Start start, Set<String> filterValues, boolean 
     }
 
     /** @throws InvalidQueueArgumentException if one of the consumer's stream arguments is invalid */
-    public static StreamSubscription parse(ConsumerSpec spec, String virtualHost, long nowMillis)
+    static StreamSubscription parse(ConsumerSpec spec, String virtualHost, long nowMillis)
             throws InvalidQueueArgumentException {
         ArgumentReader in = new ArgumentReader(spec.queue(), virtualHost, spec.arguments());
         if (in.has(ConsumerSpec.SINGLE_ACTIVE)) {
@@ -90,7 +93,12 @@ public record StreamSubscription(Start start, Set<String> filterValues, boolean 
         return values;
     }
 
-    public boolean matches(Message message) {
+    /** Returns the work of {@link #matches}, in the units of {@code MessageFilter.cost}. */
+    long cost(Message message) {
+        return filterValues.isEmpty() ? 0 : message.headerBytes();
+    }
+
+    boolean matches(Message message) {
         return filterValues.isEmpty() || (message.format().streamFilterValue(message) instanceof String value
                 ? filterValues.contains(value)
                 : matchesUnfiltered);

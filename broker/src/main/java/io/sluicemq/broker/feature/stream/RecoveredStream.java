@@ -1,0 +1,104 @@
+package io.sluicemq.broker.feature.stream;
+
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.queue.index.IndexEntry;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongUnaryOperator;
+
+/** Orders the replayed messages of a stream by its records of offsets, and not by their own positions. */
+final class RecoveredStream extends RecoveredMessages {
+    private final QueueSpec spec;
+
+    /** The replayed messages for which no record has stated an offset, by position. */
+    private final Map<Long, IndexEntry> withoutOffset = new LinkedHashMap<>(0);
+
+    private long recordedOffsetsEnd;
+
+    RecoveredStream(QueueSpec spec, QueueOptions options) {
+        super(options);
+        this.spec = spec;
+    }
+
+    /** Returns the first offset that the journal does not have yet. Call after {@link #finish}. */
+    long recordedOffsetsEnd() {
+        return recordedOffsetsEnd;
+    }
+
+    @Override
+    protected long expiresAt(long publishedAt, long dueAt, long ttlMillis) {
+        return QueueEntry.NEVER;
+    }
+
+    @Override
+    protected long rebuiltTime(long publishedAt, long dueAt, long ttlMillis) {
+        return Math.max(dueAt, publishedAt);
+    }
+
+    @Override
+    protected void addReplayed(int level, long position, int share, int headerBytes, int bodyBytes, long publishedAt,
+            long expiresAt) {
+        withoutOffset.putIfAbsent(position, new IndexEntry(0, position, share, headerBytes, bodyBytes, publishedAt));
+    }
+
+    /** Skips the entries that the checkpoint covers. */
+    @Override
+    public void onNumbered(List<IndexEntry> entries) {
+        for (IndexEntry each : entries) {
+            if (withoutOffset.remove(each.position()) == null) {
+                markPossibleDuplicate(each.position()); // it may be among the scheduled messages
+            }
+            if (each.sequence() >= open(0).nextSequence()) {
+                open(0).append(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                        each.expiresAtMillis(), null);
+            }
+        }
+    }
+
+    @Override
+    protected Set<Long> unindexedPositions() {
+        return withoutOffset.keySet();
+    }
+
+    /** No consumer has received a message without an offset, so it may have another one than before the restart. */
+    @Override
+    public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
+        recordedOffsetsEnd = open(0).nextSequence();
+        long millis = open(0).latestMillis(blocks(0));
+        for (IndexEntry each : withoutOffset.values()) {
+            millis = Math.max(millis, each.expiresAtMillis());
+            open(0).append(each.position(), each.share(), each.headerBytes(), each.bodyBytes(), millis, null);
+            markPossibleDuplicate(each.position());
+        }
+        withoutOffset.clear();
+        super.finish(moves, anyMoves, out);
+    }
+
+    @Override
+    protected long keptNumbersEnd(int level) {
+        return recordedOffsetsEnd;
+    }
+
+    @Override
+    public List<String> findingsOfRenumbering(IndexBlock block, String queue) {
+        return List
+                .of("RENUMBERED the offsets " + block.firstSequence() + " to " + block.lastSequence() + " of " + queue
+                        + " in the order of the journal");
+    }
+
+    /** No client has seen the offsets of the broker's own streams. */
+    @Override
+    public List<String> findingsOfGap(String queue) {
+        return spec.kind() != QueueKind.STREAM
+                ? List.of()
+                : List.of("UNCERTAIN offsets of " + queue
+                        + ": the newest may change or repeat, so resume its consumers at a timestamp");
+    }
+}

@@ -1,0 +1,268 @@
+package io.sluicemq.broker.feature.stream;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.StreamView;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.pending.QueueStore;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** A queue whose consumers are cursors in its index, and which removes messages only by age or size. */
+@LoopOwned
+final class StreamStore implements QueueStore {
+    /** An unacknowledged delivery keeps only its entry and a slot in the protocol's table. */
+    private static final int UNACKED_BYTES = 128;
+
+    /** Replaces the message of every delivery that has been sent, because no outcome needs it. */
+    private static final Message SENT = Message.placeholder(0, 0, 0);
+
+    private final QueueParts parts;
+    private final QueueState queue;
+    private final StreamMessages messages;
+    private final StreamScanner scanner;
+
+    /** The size to which the stream is being shrunk once. */
+    private long shrinkToBytes = Long.MAX_VALUE;
+
+    StreamStore(QueueParts parts) {
+        this.parts = parts;
+        this.queue = parts.state();
+        this.messages = new StreamMessages(queue, parts.pager());
+        this.scanner = new StreamScanner(queue, messages, parts.pager(), parts.dispatcher());
+    }
+
+    /** Every message needs a durable record, so the stream writes one if the producer has not. */
+    @Override
+    public boolean add(Message message, long position, int share) {
+        if (position != QueueEntry.NOT_JOURNALED) {
+            parts.enqueue().appendOrSchedule(message, position, share);
+            return true;
+        }
+        long written = queue.journal().writeDurable(message);
+        if (written < 0) {
+            queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
+            queue.account().recordRejected();
+            queue.dequeue().releaseRejected(message, position, share, true);
+        } else {
+            parts.enqueue().appendOrSchedule(message, written, queue.journal().lastRecordBytes());
+        }
+        return written >= 0;
+    }
+
+    /** The broker's own streams record a message when it is published, whatever its delivery time. */
+    @Override
+    public boolean isEarly(long notBeforeMillis) {
+        return notBeforeMillis != 0 && notBeforeMillis > queue.loop().currentTimeMillis()
+                && queue.kind() == QueueKind.STREAM;
+    }
+
+    @Override
+    public void append(Message message, long position, int share, long expiresAtMillis) {
+        messages.append(position, share, message.headerBytes(), message.bodyBytes());
+        releaseTopicCharge(message.charge());
+        queue.memory().releaseUnretained(message);
+        parts.expiry().trackPaged();
+        parts.overflow().dropOverflow();
+    }
+
+    @Override
+    public void appendPaged(ScheduledMessage entry) {
+        messages.append(entry.location(), entry.share(), entry.headerBytes(), entry.bodyBytes());
+        releaseTopicCharge(entry.charge());
+    }
+
+    /** No consumer would release the capacity. The record of a chunked body holds its chunks. */
+    private void releaseTopicCharge(@Nullable MessageCapacityCharge charge) {
+        if (charge != null) {
+            charge.onRemoved(queue.loop());
+        }
+    }
+
+    @Override
+    public long expiresAt(long notBeforeMillis, long ownTtlMillis, long queueTtlMillis) {
+        return QueueEntry.NEVER;
+    }
+
+    /** The time in an index entry is that of the append. */
+    @Override
+    public long retentionMillis() {
+        return queue.options().maxAgeMillis();
+    }
+
+    /** Headers count too, so that empty messages are limited. The limit never removes the newest message. */
+    @Override
+    public boolean exceedsLengthLimit() {
+        int count = queue.ready().size();
+        // The size of the broker's own streams also covers the overhead of their records.
+        long bytes = queue.ready().sizeBytes()
+                - (queue.kind() == QueueKind.STREAM ? (long) Message.OVERHEAD_BYTES * count : 0);
+        if (count > 0 && bytes > shrinkToBytes) {
+            return true;
+        }
+        shrinkToBytes = Long.MAX_VALUE;
+        long maxBytes = queue.options().maxBodyBytes();
+        return count > 1 && maxBytes != QueueOptions.NONE && bytes > maxBytes;
+    }
+
+    @Override
+    public void shrink(long maxBytes) {
+        shrinkToBytes = Math.min(shrinkToBytes, maxBytes);
+        parts.overflow().dropOverflow();
+    }
+
+    @Override
+    public @Nullable BrokerError checkConsumer(ConsumerSpec spec, ConsumerTarget target) {
+        String virtualHost = queue.account().virtualHost();
+        if (target.checkStream(spec, virtualHost) instanceof BrokerError refusal) {
+            return refusal;
+        }
+        try {
+            var _ = StreamSubscription.parse(spec, virtualHost, 0);
+            return null;
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            return e.error();
+        }
+    }
+
+    @Override
+    public void onConsumerAdded(QueueConsumer consumer) {
+        try {
+            scanner.add(consumer, StreamSubscription.parse(consumer.spec(), queue.account().virtualHost(),
+                    queue.loop().currentTimeMillis()));
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new IllegalStateException("the arguments of a consumer were not checked", e);
+        }
+    }
+
+    @Override
+    public void onConsumerEnded(QueueConsumer consumer) {
+        scanner.remove(consumer);
+    }
+
+    @Override
+    public void dispatchTo(QueueConsumer consumer) {
+        scanner.request(consumer);
+    }
+
+    @Override
+    public boolean isDrained(QueueConsumer consumer, long pageInTarget, long[] ends) {
+        return consumer.cursor().hasReached(ends) || !parts.pager().mayScan();
+    }
+
+    /** Any outcome frees the consumer's prefetch. Only a message that has not reached the client is sent again. */
+    @Override
+    public void settle(QueueEntry entry, Outcome outcome, @Nullable Completion completion, boolean committed) {
+        parts.consumerTimeouts().onSettled(entry);
+        QueueConsumer consumer = entry.assignedConsumer();
+        consumer.onSettled(entry.windowBytes());
+        parts.dispatcher().onSettled(entry);
+        if (outcome == Outcome.RELEASED && !consumer.hasEnded()) {
+            consumer.cursor().onRequeued(0, offsetOf(entry));
+        } else if (outcome == Outcome.ACCEPTED) {
+            queue.rates().countAcknowledged();
+        }
+        if (completion != null) {
+            completion.succeed(queue.loop());
+        }
+        parts.dispatcher().reoffer(consumer);
+    }
+
+    @Override
+    public long offsetOf(QueueEntry entry) {
+        return entry.sequence();
+    }
+
+    @Override
+    public Message placeholderOf(Message message) {
+        return SENT;
+    }
+
+    @Override
+    public boolean leavesMessagesCharged(QueueConsumer consumer) {
+        return false;
+    }
+
+    @Override
+    public int unackedBytes(Message message) {
+        return UNACKED_BYTES;
+    }
+
+    /** Stalled readers must not use up the memory that the producers of their stream need. */
+    @Override
+    public boolean isShortOfMemory() {
+        return queue.memory().isLow() || queue.memory().isTight();
+    }
+
+    @Override
+    public boolean hasMessagesFor(QueueConsumer consumer) {
+        return queue.ready().size() > 0 && consumer.cursor().next(0) < messages.nextOffset();
+    }
+
+    @Override
+    public boolean mayAwaitBatch(QueueConsumer consumer) {
+        return true;
+    }
+
+    @Override
+    public long cacheBytes() {
+        return messages.cacheBytes();
+    }
+
+    @Override
+    public boolean exceedsCacheLimit() {
+        return messages.exceedsCacheLimit();
+    }
+
+    @Override
+    public void trimCache() {
+        messages.trimCache();
+    }
+
+    @Override
+    public void addTo(QueueSnapshot snapshot) {
+        snapshot.keepSequenceNumbers(messages.nextOffset());
+    }
+
+    @Override
+    public void restore(RecoveredMessages recovered) {
+        messages.restore((RecoveredStream) recovered);
+    }
+
+    @Override
+    public void start() {
+        messages.start();
+    }
+
+    @Override
+    public StreamView offsets() {
+        Map<String, Long> lags = queue.consumers().all().stream()
+                .sorted(Comparator.comparingLong(each -> each.cursor().next(0)))
+                .limit(StreamView.MAX_CONSUMERS)
+                .collect(Collectors.toMap(each -> each.spec().tag(), each -> positionOf(each).lag(), Math::max));
+        return new StreamView(messages.firstOffset(), messages.nextOffset(), scanner.missedMessages(), lags);
+    }
+
+    @Override
+    public StreamView.Position positionOf(QueueConsumer consumer) {
+        long offset = Math.max(consumer.cursor().next(0), messages.firstOffset());
+        return new StreamView.Position(offset, Math.max(0, messages.nextOffset() - offset));
+    }
+}

@@ -1,0 +1,28 @@
+package io.sluicemq.broker.queue;
+
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.pending.QueueStore;
+import io.sluicemq.broker.settings.options.QueueOptions;
+
+/** How the queues of a kind store, dispatch and recover their messages. The engine chooses one for each kind. */
+public interface QueueStorage {
+    /** Gives each message to one consumer, and removes it when that consumer acknowledges it. */
+    QueueStorage ORDINARY = new QueueStorage() {
+        @Override
+        public QueueStore newStore(QueueParts parts) {
+            return new OrdinaryStore(parts.coordinator());
+        }
+
+        @Override
+        public RecoveredMessages newRecovery(QueueSpec spec, QueueOptions options) {
+            return new RecoveredMessages(options);
+        }
+    };
+
+    /** Called once, while the queue is being constructed. */
+    QueueStore newStore(QueueParts parts);
+
+    /** Returns the collector of a queue's messages during the replay of the journal. */
+    RecoveredMessages newRecovery(QueueSpec spec, QueueOptions options);
+}
