@@ -3,7 +3,6 @@ package io.sluicemq.architecture;
 import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
-import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
@@ -13,16 +12,26 @@ import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.sli
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.Dependency;
-import com.tngtech.archunit.core.domain.JavaCall;
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaCodeUnit;
+import com.tngtech.archunit.core.domain.JavaConstructorCall;
 import com.tngtech.archunit.core.domain.JavaField;
 import com.tngtech.archunit.core.domain.JavaFieldAccess;
+import com.tngtech.archunit.core.domain.JavaMethodCall;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
 import com.tngtech.archunit.lang.ConditionEvents;
 import com.tngtech.archunit.lang.SimpleConditionEvent;
+import com.tngtech.archunit.library.dependencies.SliceAssignment;
+import com.tngtech.archunit.library.dependencies.SliceIdentifier;
+import com.tngtech.archunit.library.dependencies.syntax.GivenSlices;
+import java.util.function.UnaryOperator;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** The architecture rules. Each takes its packages as a parameter so that tests can prove it fails on samples. */
@@ -36,7 +45,8 @@ final class ArchitectureRules {
             "java.util.concurrent.CompletionStage");
 
     /** SLF4J methods that can log at INFO or above. */
-    private static final String LINES = "info|warn|error|log|at(Info|Warn|Error|Level)|makeLoggingEventBuilder";
+    private static final Pattern LINES =
+            Pattern.compile("info|warn|error|log|at(Info|Warn|Error|Level)|makeLoggingEventBuilder");
 
     private ArchitectureRules() {}
 
@@ -68,14 +78,33 @@ final class ArchitectureRules {
     }
 
     static ArchRule noPackageCyclesBelow(String root) {
-        return slices().matching(root + ".(**)").should().beFreeOfCycles().allowEmptyShould(true);
+        return slicesBelow(root, name -> name).should().beFreeOfCycles().allowEmptyShould(true);
     }
 
     /** The parts may depend only on the part named {@code common}. */
     static ArchRule noDependenciesBetweenPartsOf(String root) {
-        return slices().matching(root + ".(*)..").should().notDependOnEachOther()
+        return slicesBelow(root, name -> name.split("\\.")[0]).should().notDependOnEachOther()
                 .ignoreDependency(DescribedPredicate.alwaysTrue(), resideInAPackage(root + ".common.."))
                 .allowEmptyShould(true);
+    }
+
+    /** Replaces {@code slices().matching}, which compiles its pattern again for every dependency. */
+    private static GivenSlices slicesBelow(String root, UnaryOperator<String> sliceOfPackage) {
+        String prefix = root + ".";
+        return slices().assignedFrom(new SliceAssignment() {
+            @Override
+            public SliceIdentifier getIdentifierOf(JavaClass type) {
+                String name = type.getPackageName();
+                return name.startsWith(prefix)
+                        ? SliceIdentifier.of(sliceOfPackage.apply(name.substring(prefix.length())))
+                        : SliceIdentifier.ignore();
+            }
+
+            @Override
+            public String getDescription() {
+                return "the packages below " + root;
+            }
+        });
     }
 
     /** Only one package may use {@code io.netty.channel}. */
@@ -99,10 +128,9 @@ final class ArchitectureRules {
 
     /** Allows only plain {@code VarHandle} accesses, such as byte array views. */
     static ArchRule noOrderedAccessIn(String... packages) {
-        return noClasses().that().resideInAnyPackage(packages)
-                .should().callMethodWhere(
-                        calls("java.lang.invoke.VarHandle",
-                                "(?!(get|set|withInvokeExactBehavior|withInvokeBehavior)$).*"))
+        return classes().that().resideInAnyPackage(packages)
+                .should(haveNoAccess("is ordered", calls("java.lang.invoke.VarHandle",
+                        "(?!(get|set|withInvokeExactBehavior|withInvokeBehavior)$).*")))
                 .allowEmptyShould(true);
     }
 
@@ -120,17 +148,17 @@ final class ArchitectureRules {
 
     /** Time comes from the event loop, so that tests and simulations control it. Blocking is forbidden. */
     static ArchRule noClockAndSleepIn(String... packages) {
-        return noClasses().that().resideInAnyPackage(packages)
-                .should().callMethodWhere(calls("java.lang.System", "currentTimeMillis|nanoTime")
-                        .or(calls("java.lang.Thread", "sleep|yield|join|onSpinWait"))
-                        .or(calls("java.util.concurrent.CompletableFuture",
-                                "get|join|orTimeout|completeOnTimeout|.*Async"))
-                        .or(calls("java.time\\..*", "now"))
-                        .or(calls("java.time.Clock", "system.*|tick.*"))
-                        .as("the system clock is read or a thread waits"))
-                .orShould().callConstructorWhere(DescribedPredicate.<JavaCall<?>>describe("the system clock is read",
-                        call -> call.getTargetOwner().getName().equals("java.util.Date")
-                                && call.getTarget().getRawParameterTypes().isEmpty()))
+        return classes().that().resideInAnyPackage(packages)
+                .should(haveNoAccess("reads the system clock or waits",
+                        calls("java.lang.System", "currentTimeMillis|nanoTime")
+                                .or(calls("java.lang.Thread", "sleep|yield|join|onSpinWait"))
+                                .or(calls("java.util.concurrent.CompletableFuture",
+                                        "get|join|orTimeout|completeOnTimeout|.*Async"))
+                                .or(calls("java.time\\..*", "now"))
+                                .or(calls("java.time.Clock", "system.*|tick.*"))
+                                .or(access -> access instanceof JavaConstructorCall call
+                                        && call.getTargetOwner().getName().equals("java.util.Date")
+                                        && call.getTarget().getRawParameterTypes().isEmpty())))
                 .allowEmptyShould(true);
     }
 
@@ -138,21 +166,18 @@ final class ArchitectureRules {
     static ArchRule onlyFrom(String ownerName, String method, String... callers) {
         DescribedPredicate<JavaClass> others = describe("are none of " + List.of(callers), type -> Stream.of(callers)
                 .noneMatch(caller -> type.getName().equals(caller) || type.getName().startsWith(caller + "$")));
-        return noClasses().that(others)
-                .should()
-                .accessTargetWhere(describe(ownerName + "." + method + " is used",
-                        access -> !(access instanceof JavaFieldAccess)
-                                && access.getTargetOwner().getName().equals(ownerName)
-                                && access.getTarget().getName().equals(method)));
+        return classes().that(others).should(haveNoAccess("uses " + ownerName + "." + method,
+                access -> access.getName().equals(method)
+                        && !(access instanceof JavaFieldAccess)
+                        && access.getTargetOwner().getName().equals(ownerName)));
     }
 
     /** Only the given class (fully qualified), which attaches event IDs, may log at INFO or above. */
     static ArchRule loggingOnlyThrough(String writer) {
-        return noClasses().that(describe("are not " + writer, type -> !type.getName().equals(writer)))
-                .should()
-                .accessTargetWhere(describe("a log line has no event ID",
-                        access -> access.getTargetOwner().isAssignableTo("org.slf4j.Logger")
-                                && access.getTarget().getName().matches(LINES)))
+        return classes().that(describe("are not " + writer, type -> !type.getName().equals(writer)))
+                .should(haveNoAccess("logs a line without an event ID",
+                        access -> LINES.matcher(access.getName()).matches()
+                                && access.getTargetOwner().isAssignableTo("org.slf4j.Logger")))
                 .allowEmptyShould(true);
     }
 
@@ -174,8 +199,31 @@ final class ArchitectureRules {
                 });
     }
 
-    private static DescribedPredicate<JavaCall<?>> calls(String ownerPattern, String methodPattern) {
-        return target(owner(nameMatching(ownerPattern))).and(target(nameMatching(methodPattern))).forSubtype();
+    private static Predicate<JavaAccess<?>> calls(String ownerPattern, String methodPattern) {
+        Pattern owner = Pattern.compile(ownerPattern);
+        Pattern method = Pattern.compile(methodPattern);
+        return access -> access instanceof JavaMethodCall
+                && owner.matcher(access.getTargetOwner().getName()).matches()
+                && method.matcher(access.getName()).matches();
+    }
+
+    /** Describes only violations. ArchUnit's own conditions describe every access, which takes seconds for each rule. */
+    static ArchCondition<JavaClass> haveNoAccess(String description, Predicate<JavaAccess<?>> forbidden) {
+        return new ArchCondition<>("have no access that " + description) {
+            @Override
+            public void check(JavaClass type, ConditionEvents events) {
+                for (JavaCodeUnit code : type.getCodeUnits()) {
+                    Stream.<Set<? extends JavaAccess<?>>>of(code.getFieldAccesses(), code.getMethodCallsFromSelf(),
+                            code.getConstructorCallsFromSelf(), code.getMethodReferencesFromSelf(),
+                            code.getConstructorReferencesFromSelf())
+                            .forEach(accesses -> accesses.forEach(access -> {
+                                if (forbidden.test(access)) {
+                                    events.add(SimpleConditionEvent.violated(access, access.getDescription()));
+                                }
+                            }));
+                }
+            }
+        };
     }
 
     /** Forbids class names that do not state a role. */

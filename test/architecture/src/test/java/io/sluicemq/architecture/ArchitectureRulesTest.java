@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.lang.ArchRule;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Verifies on sample classes that each rule detects violations and accepts valid code. */
 class ArchitectureRulesTest {
     private static final String SAMPLES = "io.sluicemq.architecture.samples";
+    private static final Map<String, JavaClasses> IMPORTED = new HashMap<>();
 
     @Test
     void shouldFindUnlistedDependencies() {
@@ -171,7 +174,8 @@ class ArchitectureRulesTest {
     }
 
     private static List<String> violations(ArchRule rule, String sample) {
-        JavaClasses classes = new ClassFileImporter().importPackages(SAMPLES + "." + sample);
+        JavaClasses classes = IMPORTED.computeIfAbsent(sample, _ -> new ClassFileImporter()
+                .importUrl(ArchitectureRulesTest.class.getResource("samples/" + sample)));
         assertThat(classes).isNotEmpty();
         return rule.allowEmptyShould(true).evaluate(classes).getFailureReport().getDetails();
     }

@@ -17,11 +17,11 @@ class ArchitectureTest {
 
     private static final String LOG_EVENT = "io.sluicemq.base.LogEvent";
 
-    private final ModuleTable table = ProductionCode.modules();
+    private final ModuleTable table = SourceTree.modules();
 
     @Test
     void shouldHaveARowForEveryModuleOfTheBuild() {
-        List<String> built = ProductionCode.builtModules().stream().filter(name -> !name.startsWith("test")).toList();
+        List<String> built = SourceTree.builtModules().stream().filter(name -> !name.startsWith("test")).toList();
         assertThat(table.modules()).extracting(ModuleDefinition::directory).containsExactlyInAnyOrderElementsOf(built);
     }
 
@@ -29,9 +29,9 @@ class ArchitectureTest {
     @Test
     void shouldSeeTheClassesOfEveryModule() {
         for (ModuleDefinition module : table.modules()) {
-            for (Path source : ProductionCode.sources(module.directory(), "src/main/java")) {
+            for (Path source : SourceTree.sources(module.directory(), "src/main/java")) {
                 String name = source.getFileName().toString().replace(".java", "");
-                Path directory = ProductionCode.ROOT.resolve(module.directory()).resolve("src/main/java")
+                Path directory = SourceTree.ROOT.resolve(module.directory()).resolve("src/main/java")
                         .relativize(source.getParent());
                 if (!name.endsWith("-info")) {
                     assertThat(ProductionCode.CLASSES.contain(directory.toString().replace('/', '.') + "." + name))

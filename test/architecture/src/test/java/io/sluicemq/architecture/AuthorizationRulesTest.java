@@ -1,7 +1,6 @@
 package io.sluicemq.architecture;
 
-import static com.tngtech.archunit.base.DescribedPredicate.describe;
-import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.AccessTarget;
@@ -56,8 +55,8 @@ class AuthorizationRulesTest {
 
     @Test
     void shouldLetOnlyTheCoreAssignOwnership() {
-        noClasses().that().resideOutsideOfPackages("io.sluicemq.api..", "io.sluicemq.broker..")
-                .should().callCodeUnitWhere(describe("the call creates an ownership",
+        classes().that().resideOutsideOfPackages("io.sluicemq.api..", "io.sluicemq.broker..")
+                .should(ArchitectureRules.haveNoAccess("creates an ownership",
                         call -> call.getTargetOwner().getName().equals("io.sluicemq.api.topology.Ownership")
                                 && Set.of("<init>", "subscription", "temporary").contains(call.getName())))
                 .check(ProductionCode.CLASSES);

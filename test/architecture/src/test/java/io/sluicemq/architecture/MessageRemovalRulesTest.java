@@ -11,9 +11,8 @@ class MessageRemovalRulesTest {
 
     /** Returns the methods that use a field or a method, as {@code Class.method}. */
     private static Set<String> usersOf(String type, String member) {
-        return ProductionCode.CLASSES.stream().flatMap(each -> each.getAccessesFromSelf().stream())
-                .filter(access -> access.getName().equals(member)
-                        && access.getTargetOwner().isAssignableTo("io.sluicemq." + type)
+        return ProductionCode.accessesTo(member).stream()
+                .filter(access -> access.getTargetOwner().isAssignableTo("io.sluicemq." + type)
                         && !access.getOrigin().getName().matches("<clinit>|\\$values"))
                 .map(access -> access.getOriginOwner().getSimpleName() + "." + access.getOrigin().getName())
                 .collect(Collectors.toSet());

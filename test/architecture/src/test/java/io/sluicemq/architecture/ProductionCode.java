@@ -1,74 +1,28 @@
 package io.sluicemq.architecture;
 
+import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import java.util.Map;
+import java.util.stream.Collectors;
 
-/** Gives the tests access to the sources, documents and compiled production classes. */
+/** The compiled production classes. */
 final class ProductionCode {
     private static final String OWN_PACKAGE = "/io/sluicemq/architecture/";
 
-    private static final Pattern MODULE = Pattern.compile("<module>(.*?)</module>");
-
-    static final Path ROOT = findRoot();
     static final JavaClasses CLASSES = new ClassFileImporter()
             .withImportOption(location -> !location.contains(OWN_PACKAGE))
             .importPackages("io.sluicemq");
 
+    private static final Map<String, List<JavaAccess<?>>> ACCESSES = CLASSES.stream()
+            .flatMap(type -> type.getAccessesFromSelf().stream())
+            .collect(Collectors.groupingBy(JavaAccess::getName));
+
     private ProductionCode() {}
 
-    /** Finds the ancestor directory that contains the module table. */
-    private static Path findRoot() {
-        for (Path directory = Path.of("").toAbsolutePath(); directory != null; directory = directory.getParent()) {
-            if (Files.exists(directory.resolve("docs/architecture.md"))) {
-                return directory;
-            }
-        }
-        throw new IllegalStateException("no docs/architecture.md at or above " + Path.of("").toAbsolutePath());
-    }
-
-    static ModuleTable modules() {
-        return ModuleTable.parse(read(ROOT.resolve("docs/architecture.md")));
-    }
-
-    /** Returns the directories of all Maven modules, including test modules. */
-    static List<String> builtModules() {
-        return leafModules(ROOT).toList();
-    }
-
-    private static Stream<String> leafModules(Path directory) {
-        List<Path> children = MODULE.matcher(read(directory.resolve("pom.xml"))).results()
-                .map(result -> directory.resolve(result.group(1)))
-                .toList();
-        return children.isEmpty()
-                ? Stream.of(ROOT.relativize(directory).toString())
-                : children.stream().flatMap(ProductionCode::leafModules);
-    }
-
-    /** Returns the Java files in a source directory such as {@code src/main/java}; empty if it does not exist. */
-    static List<Path> sources(String module, String sourceDirectory) {
-        Path directory = ROOT.resolve(module).resolve(sourceDirectory);
-        if (!Files.isDirectory(directory)) {
-            return List.of();
-        }
-        try (Stream<Path> files = Files.walk(directory)) {
-            return files.filter(file -> file.toString().endsWith(".java")).sorted().toList();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
-    static String read(Path file) {
-        try {
-            return Files.readString(file);
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    /** Returns the uses of all fields and methods with this name. */
+    static List<JavaAccess<?>> accessesTo(String member) {
+        return ACCESSES.getOrDefault(member, List.of());
     }
 }

@@ -12,10 +12,10 @@ class QueueRoleRulesTest {
     /** Returns a class name for each match in the product's code. */
     private static List<String> occurrences(String regex) {
         Pattern pattern = Pattern.compile(regex);
-        return ProductionCode.builtModules().stream()
+        return SourceTree.builtModules().stream()
                 .filter(module -> !module.startsWith("test"))
-                .flatMap(module -> ProductionCode.sources(module, "src/main/java").stream())
-                .flatMap(file -> pattern.matcher(ProductionCode.read(file)).results()
+                .flatMap(module -> SourceTree.sources(module, "src/main/java").stream())
+                .flatMap(file -> pattern.matcher(SourceTree.read(file)).results()
                         .map(_ -> file.getFileName().toString().replace(".java", "")))
                 .toList();
     }

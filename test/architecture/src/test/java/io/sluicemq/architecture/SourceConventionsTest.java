@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.regex.Matcher;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
@@ -18,10 +18,10 @@ class SourceConventionsTest {
     @Test
     void shouldImportNothingUnused() {
         List<String> unused = new ArrayList<>();
-        for (String module : ProductionCode.builtModules()) {
+        for (String module : SourceTree.builtModules()) {
             for (String directory : List.of("src/main/java", "src/test/java")) {
-                for (Path file : ProductionCode.sources(module, directory)) {
-                    unusedImports(ProductionCode.read(file)).forEach(line -> unused.add(file + ": " + line));
+                for (Path file : SourceTree.sources(module, directory)) {
+                    unusedImports(SourceTree.read(file)).forEach(line -> unused.add(file + ": " + line));
                 }
             }
         }
@@ -43,14 +43,20 @@ class SourceConventionsTest {
     }
 
     private static List<String> unusedImports(String source) {
-        Set<String> words = new HashSet<>(List.of(IMPORT.matcher(source).replaceAll("").split("\\W+")));
-        List<String> unused = new ArrayList<>();
-        Matcher matcher = IMPORT.matcher(source);
-        while (matcher.find()) {
-            if (!words.contains(matcher.group(1))) {
-                unused.add(matcher.group());
+        int body = source.indexOf('\n', source.lastIndexOf("\nimport ") + 1) + 1;
+        return IMPORT.matcher(source).region(0, body).results()
+                .filter(line -> !containsWord(source, body, line.group(1)))
+                .map(MatchResult::group)
+                .toList();
+    }
+
+    private static boolean containsWord(String source, int from, String word) {
+        for (int at = source.indexOf(word, from); at >= 0; at = source.indexOf(word, at + 1)) {
+            if (!Character.isJavaIdentifierPart(source.charAt(at - 1))
+                    && !Character.isJavaIdentifierPart(source.charAt(at + word.length()))) {
+                return true;
             }
         }
-        return unused;
+        return false;
     }
 }
