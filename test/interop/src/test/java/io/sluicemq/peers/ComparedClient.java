@@ -2,7 +2,7 @@ package io.sluicemq.peers;
 
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.peers.JmsProgram.Mode;
 import io.sluicemq.peers.JmsProgram.Target;

@@ -2,7 +2,7 @@ package io.sluicemq.peers;
 
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

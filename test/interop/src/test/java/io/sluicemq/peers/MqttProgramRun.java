@@ -1,14 +1,14 @@
 package io.sluicemq.peers;
 
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
-import static io.sluicemq.clients.RawMqttClient.PUBCOMP;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
-import static io.sluicemq.clients.RawMqttClient.PUBREC;
-import static io.sluicemq.clients.RawMqttClient.PUBREL;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBCOMP;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.PUBREC;
+import static io.sluicemq.harness.RawMqttClient.PUBREL;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.peers.MqttPrograms.Action;
 import java.io.IOException;
 import java.time.Duration;

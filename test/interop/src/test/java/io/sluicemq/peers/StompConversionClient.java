@@ -8,7 +8,7 @@ import static io.sluicemq.peers.ConversionSample.field;
 import static io.sluicemq.peers.ConversionSample.fields;
 import static io.sluicemq.peers.ConversionSample.timeToLive;
 
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.StompClient;
 import java.io.IOException;
 import java.util.List;
 

@@ -2,10 +2,11 @@ package io.sluicemq.campaign;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.impl.Frame;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.BrokerUnderTest;
+import io.sluicemq.harness.RawAmqp091Client;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.net.URI;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -59,7 +60,7 @@ public final class IdleConnectionsCampaign implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         try (BrokerProcess process = BrokerProcess.probed(1024).start()) {
-            BrokerUnderTest broker = ExternalBroker.at(URI.create("amqp://127.0.0.1:" + process.port()));
+            BrokerUnderTest broker = process;
             long before = process.liveHeapBytes();
             List<RawAmqp091Client> peers = new ArrayList<>();
             try {

@@ -1,13 +1,13 @@
 package io.sluicemq.campaign;
 
-import static io.sluicemq.clients.RawMqttClient.CONNACK;
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.CONNACK;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;

@@ -10,6 +10,7 @@ import com.rabbitmq.client.DeliverCallback;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
+import io.sluicemq.harness.BrokerUnderTest;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;

@@ -2,9 +2,9 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import io.sluicemq.process.BrokerExitedException;
-import io.sluicemq.process.BrokerJvm;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerExitedException;
+import io.sluicemq.harness.BrokerJvm;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;

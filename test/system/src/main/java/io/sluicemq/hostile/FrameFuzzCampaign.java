@@ -2,6 +2,7 @@ package io.sluicemq.hostile;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.server.SluiceMQ;
@@ -52,15 +53,15 @@ public final class FrameFuzzCampaign {
     private void run(long nanos) throws IOException {
         SplittableRandom random = new SplittableRandom(seed);
         long end = System.nanoTime() + nanos;
-        try (Amqp091HostileClient healthyClient =
-                Amqp091HostileClient.withChannel(broker.amqpPort()).queue(1, "witness")) {
-            List<Amqp091HostileClient> peers = new ArrayList<>();
+        try (RawAmqp091Client healthyClient =
+                RawAmqp091Client.withChannel(broker.amqpPort()).queue(1, "witness")) {
+            List<RawAmqp091Client> peers = new ArrayList<>();
             do {
                 if (peers.size() == MAX_PEERS) {
                     disconnect(peers.remove(random.nextInt(peers.size())), random);
                 }
-                Amqp091HostileClient peer =
-                        Amqp091HostileClient.connect(broker.amqpPort(), random.nextInt(3) == 0 ? 4096 : 0);
+                RawAmqp091Client peer =
+                        RawAmqp091Client.dial(broker.amqpPort(), random.nextInt(3) == 0 ? 4096 : 0);
                 peers.add(peer);
                 attack(peer, random);
                 sessions++;
@@ -71,7 +72,7 @@ public final class FrameFuzzCampaign {
                     throw new AssertionError(broker.failedTasks() + " event loop tasks failed in the broker");
                 }
             } while (System.nanoTime() < end);
-            for (Amqp091HostileClient peer : peers) {
+            for (RawAmqp091Client peer : peers) {
                 disconnect(peer, random);
             }
             assertServed(healthyClient);
@@ -80,7 +81,7 @@ public final class FrameFuzzCampaign {
         awaitIdle();
     }
 
-    private static void attack(Amqp091HostileClient peer, SplittableRandom random) {
+    private static void attack(RawAmqp091Client peer, SplittableRandom random) {
         try {
             for (byte[] piece : conversation(random)) {
                 peer.send(piece);
@@ -185,7 +186,7 @@ public final class FrameFuzzCampaign {
         return bytes;
     }
 
-    private static void disconnect(Amqp091HostileClient peer, SplittableRandom random) throws IOException {
+    private static void disconnect(RawAmqp091Client peer, SplittableRandom random) throws IOException {
         try {
             switch (random.nextInt(4)) {
                 case 0 -> peer.reset();
@@ -206,20 +207,20 @@ public final class FrameFuzzCampaign {
         }
     }
 
-    private static void assertServed(Amqp091HostileClient healthyClient) throws IOException {
+    private static void assertServed(RawAmqp091Client healthyClient) throws IOException {
         try {
             healthyClient.send(RawFrames.message(1, "", "witness", new byte[10], 4000),
                     RawFrames.get(1, "witness", true));
             healthyClient.skipTo(1, 60, 71);
-            healthyClient.read();
-            healthyClient.read();
+            healthyClient.readRaw();
+            healthyClient.readRaw();
         } catch (SocketTimeoutException e) {
             throw new AssertionError("the well-behaved client timed out waiting for a response", e);
         }
     }
 
     /** Deletes the queues and exchanges that hostile clients may have created. */
-    private void cleanUp(Amqp091HostileClient healthyClient) throws IOException {
+    private void cleanUp(RawAmqp091Client healthyClient) throws IOException {
         for (int i = 0; i < 4; i++) {
             healthyClient.send(RawFrames.queueDelete(1, "h" + i), RawFrames.exchangeDelete(1, "x-h" + i, false, false));
             healthyClient.skipTo(1, 50, 41);

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.campaign.messages.QueueApiClient;
-import io.sluicemq.clients.JmsBody;
-import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.harness.JmsBody;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;

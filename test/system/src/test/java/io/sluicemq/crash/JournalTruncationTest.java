@@ -8,7 +8,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.ThreadWorkerScheduler;

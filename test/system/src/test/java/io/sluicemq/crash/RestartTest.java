@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.process.BrokerExitedException;
-import io.sluicemq.process.BrokerJvm;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerExitedException;
+import io.sluicemq.harness.BrokerJvm;
+import io.sluicemq.harness.BrokerProcess;
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.exhaustion.Exhausts.By;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import jakarta.jms.Session;
 import java.util.ArrayList;
 import java.util.List;

@@ -12,7 +12,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Message;
 import jakarta.jms.MessageProducer;

@@ -3,8 +3,8 @@ package io.sluicemq.exhaustion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawMqttClient;
 import java.io.EOFException;
 import java.io.IOException;
 import java.util.List;

@@ -13,8 +13,8 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.exhaustion.Exhausts.By;
-import io.sluicemq.hostile.Amqp091HostileClient;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import jakarta.jms.MessageProducer;
@@ -106,8 +106,8 @@ class HeapExhaustionTest {
         return connection;
     }
 
-    private Amqp091HostileClient connectRaw() throws IOException {
-        Amqp091HostileClient client = Amqp091HostileClient.connect(broker.port()).readTimeout((int) TIMEOUT.toMillis());
+    private RawAmqp091Client connectRaw() throws IOException {
+        RawAmqp091Client client = RawAmqp091Client.dial(broker.port()).readTimeout((int) TIMEOUT.toMillis());
         clients.add(client);
         client.send(RawFrames.protocolHeader(), RawFrames.startOkPlain(GREEDY, GREEDY));
         client.skipTo(0, 10, 30);
@@ -117,7 +117,7 @@ class HeapExhaustionTest {
     }
 
     /** Sends from another thread, because the broker may stop reading. */
-    private static void flood(Amqp091HostileClient client, int count, IntFunction<byte[]> frames) {
+    private static void flood(RawAmqp091Client client, int count, IntFunction<byte[]> frames) {
         byte[][] all = IntStream.range(0, count).mapToObj(frames).toArray(byte[][]::new);
         Thread.startVirtualThread(() -> {
             try {
@@ -194,7 +194,7 @@ class HeapExhaustionTest {
 
     @Test
     void shouldCloseAChannelOnceTheHeadersOfIncompleteMessagesExceedTheirLimit() throws Exception {
-        Amqp091HostileClient client = connectRaw();
+        RawAmqp091Client client = connectRaw();
         int channels = (16 << 20) / 120_000 + 1;
         for (int i = 1; i <= channels; i++) {
             client.channel(i).send(withHeader(i, "none", "x".repeat(120_000), 1));

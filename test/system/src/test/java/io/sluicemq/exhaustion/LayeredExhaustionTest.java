@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -5,8 +5,8 @@ import static io.sluicemq.exhaustion.Exhausts.By.ONE_LARGE_HOLDER;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.EOFException;

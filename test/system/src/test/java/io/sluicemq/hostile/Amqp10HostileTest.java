@@ -3,6 +3,8 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.harness.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.LimitConfigKeys;
@@ -43,7 +45,7 @@ class Amqp10HostileTest {
     @AfterEach
     void assertHealthy() throws IOException {
         broker.assertServesOthers();
-        try (Amqp091HostileClient tidy = broker.peer()) {
+        try (RawAmqp091Client tidy = broker.peer()) {
             tidy.send(io.sluicemq.protocol.amqp091.codec.RawFrames.queueDelete(1, "q"));
             tidy.skipTo(1, 50, 41);
             tidy.closeGracefully();
@@ -58,12 +60,12 @@ class Amqp10HostileTest {
                 SluiceMQ.builder().limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(3)));
     }
 
-    private Amqp10HostileClient connect() throws IOException {
-        return Amqp10HostileClient.connect(broker.port(), 0);
+    private RawAmqp10Client connect() throws IOException {
+        return RawAmqp10Client.connect(broker.port(), 0);
     }
 
-    private Amqp10HostileClient open() throws IOException {
-        return Amqp10HostileClient.open(broker.port(), 0);
+    private RawAmqp10Client open() throws IOException {
+        return RawAmqp10Client.open(broker.port(), 0);
     }
 
     // §2.2, §2.3
@@ -77,7 +79,7 @@ class Amqp10HostileTest {
                 // The broker waits for the rest of an apparent frame, so supply it.
                 noise[0] = (byte) random.nextInt(1, 256);
             }
-            try (Amqp10HostileClient peer = i % 3 == 0 ? connect() : i % 3 == 1 ? inSasl() : open()) {
+            try (RawAmqp10Client peer = i % 3 == 0 ? connect() : i % 3 == 1 ? inSasl() : open()) {
                 peer.send(i % 3 == 0 ? Amqp10TestFrames.join(Amqp10TestFrames.SASL, noise) : noise);
                 if (noise.length > 8) {
                     peer.readToEnd();
@@ -86,8 +88,8 @@ class Amqp10HostileTest {
         }
     }
 
-    private Amqp10HostileClient inSasl() throws IOException {
-        Amqp10HostileClient peer = connect();
+    private RawAmqp10Client inSasl() throws IOException {
+        RawAmqp10Client peer = connect();
         peer.send(Amqp10TestFrames.SASL);
         return peer;
     }
@@ -105,7 +107,7 @@ class Amqp10HostileTest {
                     0, 0, 0, 2};
                 System.arraycopy(level, 0, nested, at, level.length);
             }
-            try (Amqp10HostileClient peer = open()) {
+            try (RawAmqp10Client peer = open()) {
                 peer.send(Amqp10TestFrames.raw(0, 1, nested));
                 assertThat(peer.skipTo(Close.class).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
                 peer.readToEnd();
@@ -117,7 +119,7 @@ class Amqp10HostileTest {
     @Test
     void shouldRefuseDescriptorsOfDescriptors() throws IOException {
         byte[] zeros = new byte[50_000];
-        try (Amqp10HostileClient peer = open()) {
+        try (RawAmqp10Client peer = open()) {
             peer.send(Amqp10TestFrames.raw(0, 1, zeros));
             assertThat(peer.skipTo(Close.class).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
         }
@@ -133,7 +135,7 @@ class Amqp10HostileTest {
                     -1,
                     0x45},
                 new byte[] {0, 0x53, 0x11, (byte) 0xD0, -1, -1, -1, -1, -1, -1, -1, -1})) {
-            try (Amqp10HostileClient peer = open()) {
+            try (RawAmqp10Client peer = open()) {
                 peer.send(Amqp10TestFrames.raw(0, 1, body));
                 assertThat(peer.skipTo(Close.class).getError().getCondition()).isEqualTo(AmqpError.DECODE_ERROR);
             }
@@ -143,14 +145,14 @@ class Amqp10HostileTest {
     /** Covers a declared size beyond the actual bytes, and arrays of zero-width elements. */
     @Test
     void shouldRejectMessagesWithInflatedSizes() throws IOException {
-        try (Amqp10HostileClient peer = open().attachSender(0, "q")) {
+        try (RawAmqp10Client peer = open().attachSender(0, "q")) {
             long id = 0;
             for (byte[] message : List.of(
                     new byte[] {0, 0x53, 0x75, (byte) 0xB0, 0x7F, -1, -1, -1, 1},
                     new byte[] {0, 0x53, 0x77, (byte) 0xF0, 0, 0, 0, 5, 0x7F, -1, -1, -1, 0x40},
                     new byte[] {0, 0x53, 0x74, (byte) 0xD1, 0, 0, 0, 4, 0x7F, -1, -1, -2},
                     new byte[] {0, 0x53, 0x70, (byte) 0xC0, -1, -1})) {
-                peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id++), message));
+                peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, id++), message));
                 assertThat(peer.skipTo(Disposition.class).getState())
                         .isInstanceOf(org.apache.qpid.protonj2.types.messaging.Rejected.class);
             }
@@ -162,9 +164,9 @@ class Amqp10HostileTest {
     @Test
     void shouldTimeOutSlowHandshake() throws IOException {
         restartWithShortHandshakeTimeout();
-        Amqp10HostileClient[] slow = {connect(), inSasl(), connect()};
+        RawAmqp10Client[] slow = {connect(), inSasl(), connect()};
         slow[2].send(java.util.Arrays.copyOf(Amqp10TestFrames.SASL, 5));
-        for (Amqp10HostileClient peer : slow) {
+        for (RawAmqp10Client peer : slow) {
             peer.readToEnd();
             peer.close();
         }
@@ -174,7 +176,7 @@ class Amqp10HostileTest {
     @Test
     void shouldTimeOutTrickledFrame() throws IOException {
         restartWithShortHandshakeTimeout();
-        try (Amqp10HostileClient peer = connect()) {
+        try (RawAmqp10Client peer = connect()) {
             peer.send(Amqp10TestFrames.SASL, java.util.Arrays.copyOf(Amqp10TestFrames.head(16_000, 2, 1, 0), 8));
             peer.readToEnd();
         }
@@ -189,12 +191,12 @@ class Amqp10HostileTest {
             if (i % 2 == 0) {
                 init[8 + random.nextInt(init.length - 8)] = (byte) random.nextInt(256);
             }
-            try (Amqp10HostileClient peer = inSasl()) {
+            try (RawAmqp10Client peer = inSasl()) {
                 peer.send(init, init, Amqp10TestFrames.AMQP, init);
                 peer.readToEnd();
             }
         }
-        try (Amqp10HostileClient peer = inSasl()) {
+        try (RawAmqp10Client peer = inSasl()) {
             peer.send(Amqp10TestFrames.plain("guest", "wrong"));
             assertThat(peer.skipTo(SaslOutcome.class).getCode().getValue().intValue()).isEqualTo(1);
             peer.readToEnd();
@@ -205,12 +207,12 @@ class Amqp10HostileTest {
     @Test
     void shouldSurviveSessionChurn() throws IOException {
         byte[] round = Amqp10TestFrames.join(
-                Amqp10TestFrames.frame(0, new End()), Amqp10TestFrames.frame(0, Amqp10HostileClient.begin()),
-                Amqp10TestFrames.frame(7, Amqp10HostileClient.begin()), Amqp10TestFrames.frame(7, new End()));
+                Amqp10TestFrames.frame(0, new End()), Amqp10TestFrames.frame(0, RawAmqp10Client.begin()),
+                Amqp10TestFrames.frame(7, RawAmqp10Client.begin()), Amqp10TestFrames.frame(7, new End()));
         byte[][] rounds = new byte[100][];
         java.util.Arrays.fill(rounds, round);
         byte[] all = Amqp10TestFrames.join(rounds);
-        try (Amqp10HostileClient peer = open()) {
+        try (RawAmqp10Client peer = open()) {
             for (int i = 0; i < 50; i++) {
                 peer.send(all);
                 for (int responses = 0; responses < 200; responses++) {
@@ -224,10 +226,10 @@ class Amqp10HostileTest {
     // §2.6.2, §2.6.3
     @Test
     void shouldSurviveAttachFlood() throws IOException {
-        try (Amqp10HostileClient peer = open()) {
+        try (RawAmqp10Client peer = open()) {
             for (int round = 0; round < 5; round++) {
                 for (int handle = 0; handle < 1000; handle++) {
-                    peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(handle, "q")));
+                    peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(handle, "q")));
                 }
                 for (int handle = 0; handle < 1000; handle++) {
                     peer.send(Amqp10TestFrames.frame(0, new Detach().setHandle(handle).setClosed(true)));
@@ -251,17 +253,17 @@ class Amqp10HostileTest {
     @Test
     void shouldReleaseResourcesAfterDisconnectAtAnyPoint() throws IOException {
         List<byte[]> steps = List.of(
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "q")),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 100)),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.sender(1, "q")),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 0),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(0, "q")),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.credit(0, 100)),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.sender(1, "q")),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(1, 0),
                         Amqp10TestFrames.encode(new Data(new byte[10]))),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(1, 1).setMore(true), new byte[50_000]),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(1, 1).setMore(true), new byte[50_000]),
                 Amqp10TestFrames.frame(0, new End()),
                 Amqp10TestFrames.frame(0, new Close()));
         for (int last = 0; last < steps.size(); last++) {
             for (int i = 0; i < 5; i++) {
-                Amqp10HostileClient peer = open();
+                RawAmqp10Client peer = open();
                 peer.send(steps.subList(0, last + 1).toArray(byte[][]::new));
                 if (i % 2 == 0) {
                     peer.reset();
@@ -276,13 +278,13 @@ class Amqp10HostileTest {
     // §2.6.1, §2.6.5, §2.6.13
     @Test
     void shouldRedeliverToALinkThatReattachesOnAnotherConnection() throws IOException {
-        try (Amqp10HostileClient sender = open()) {
+        try (RawAmqp10Client sender = open()) {
             sender.attachSender(0, "q").send(Amqp10TestFrames.frame(
-                    0, Amqp10HostileClient.transfer(0, 0), Amqp10TestFrames.encode(new Data(new byte[100]))));
+                    0, RawAmqp10Client.transfer(0, 0), Amqp10TestFrames.encode(new Data(new byte[100]))));
             sender.skipTo(Disposition.class);
             sender.closeGracefully();
         }
-        List<Amqp10HostileClient> stolenFrom = new ArrayList<>();
+        List<RawAmqp10Client> stolenFrom = new ArrayList<>();
         byte[] tag = null;
         // Each lost connection counts as one of the ten delivery attempts.
         for (int i = 0; i < 18; i++) {
@@ -290,15 +292,15 @@ class Amqp10HostileTest {
             if (tag != null) {
                 unsettled.put(new Binary(tag), null);
             }
-            Amqp10HostileClient peer = connect();
-            Attach attach = Amqp10HostileClient.receiver(0, "q").setUnsettled(unsettled);
+            RawAmqp10Client peer = connect();
+            Attach attach = RawAmqp10Client.receiver(0, "q").setUnsettled(unsettled);
             attach.getSource().setExpiryPolicy(TerminusExpiryPolicy.NEVER);
             peer.send(
                     Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "guest"), Amqp10TestFrames.AMQP,
                     Amqp10TestFrames.frame(0, new Open().setContainerId("comes back")),
-                    Amqp10TestFrames.frame(0, Amqp10HostileClient.begin()),
+                    Amqp10TestFrames.frame(0, RawAmqp10Client.begin()),
                     Amqp10TestFrames.frame(0, attach),
-                    Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 10)));
+                    Amqp10TestFrames.frame(0, RawAmqp10Client.credit(0, 10)));
             Transfer transfer = peer.skipTo(Transfer.class);
             assertThat(transfer.getResume()).isFalse();
             tag = transfer.getDeliveryTag().tagBytes();
@@ -308,8 +310,8 @@ class Amqp10HostileTest {
                 stolenFrom.add(peer);
             }
         }
-        Amqp10HostileClient last = stolenFrom.removeLast();
-        for (Amqp10HostileClient each : stolenFrom) {
+        RawAmqp10Client last = stolenFrom.removeLast();
+        for (RawAmqp10Client each : stolenFrom) {
             assertThat(each.skipTo(Detach.class).getError().getCondition()).isEqualTo(LinkError.STOLEN);
             each.close();
         }

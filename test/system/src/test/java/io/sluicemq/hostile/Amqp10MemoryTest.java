@@ -3,7 +3,8 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import io.sluicemq.testkit.ChildJvm;
@@ -46,11 +47,11 @@ class Amqp10MemoryTest {
     Path data;
 
     private BrokerProcess broker;
-    private final List<Amqp10HostileClient> peers = new ArrayList<>();
+    private final List<RawAmqp10Client> peers = new ArrayList<>();
 
     @AfterEach
     void recovers() throws IOException {
-        for (Amqp10HostileClient peer : peers) {
+        for (RawAmqp10Client peer : peers) {
             peer.reset();
         }
         await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("connections=0,"));
@@ -60,8 +61,8 @@ class Amqp10MemoryTest {
         broker.close();
     }
 
-    private Amqp10HostileClient peer(int receiveBufferBytes) throws IOException {
-        Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), receiveBufferBytes);
+    private RawAmqp10Client peer(int receiveBufferBytes) throws IOException {
+        RawAmqp10Client peer = RawAmqp10Client.open(broker.port(), receiveBufferBytes);
         peers.add(peer);
         return peer;
     }
@@ -72,12 +73,12 @@ class Amqp10MemoryTest {
 
     /** Streams a generated message and returns its digest. Runs {@code halfway} after sending half of it. */
     private static byte[] sendLarge(
-            Amqp10HostileClient peer, int handle, long id, int bytes, boolean durable, Runnable halfway)
+            RawAmqp10Client peer, int handle, long id, int bytes, boolean durable, Runnable halfway)
             throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         byte[] head = Amqp10TestFrames.join(Amqp10TestFrames.encode(new Header().setDurable(durable)), new byte[] {
             0, 0x53, 0x75, (byte) 0xB0, (byte) (bytes >> 24), (byte) (bytes >> 16), (byte) (bytes >> 8), (byte) bytes});
-        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(handle, id).setMore(true), head));
+        peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(handle, id).setMore(true), head));
         byte[] part = new byte[PART];
         new Random(id).nextBytes(part);
         for (int at = 0; at < bytes; at += PART) {
@@ -94,7 +95,7 @@ class Amqp10MemoryTest {
     }
 
     /** Reads a message and returns the digest of its data section. Runs {@code halfway} after reading half of it. */
-    private static byte[] receiveLarge(Amqp10HostileClient peer, int bytes, Runnable halfway) throws Exception {
+    private static byte[] receiveLarge(RawAmqp10Client peer, int bytes, Runnable halfway) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
         long arrived = 0;
         boolean more = true;
@@ -142,20 +143,20 @@ class Amqp10MemoryTest {
         /** Larger than one credit window. */
         private static final int MANY = 3_000;
 
-        private final Amqp10HostileClient peer;
+        private final RawAmqp10Client peer;
         private final AtomicLong exchanged = new AtomicLong();
         private final Thread thread;
         private volatile boolean over;
         private long limit;
 
-        SmallMessageLoop(Amqp10HostileClient peer) throws IOException {
+        SmallMessageLoop(RawAmqp10Client peer) throws IOException {
             this.peer = peer;
-            peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.sender(0, "small")));
+            peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.sender(0, "small")));
             await(Attach.class);
             await(Flow.class);
             peer.send(
-                    Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(1, "small")),
-                    Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(1, 1_000_000)));
+                    Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(1, "small")),
+                    Amqp10TestFrames.frame(0, RawAmqp10Client.credit(1, 1_000_000)));
             await(Attach.class);
             thread = Thread.ofVirtual().start(this::exchange);
         }
@@ -182,7 +183,7 @@ class Amqp10MemoryTest {
                         await(Flow.class);
                     }
                     peer.send(Amqp10TestFrames.frame(
-                            0, Amqp10HostileClient.transfer(0, id).setSettled(true),
+                            0, RawAmqp10Client.transfer(0, id).setSettled(true),
                             Amqp10TestFrames.encode(new Data(new byte[100]))));
                     peer.send(Amqp10TestFrames.frame(0, accepted(await(Transfer.class).getDeliveryId())));
                     exchanged.incrementAndGet();
@@ -207,14 +208,14 @@ class Amqp10MemoryTest {
     private void shouldCarryAHundredMebibytes(boolean durable) throws Exception {
         broker = BrokerProcess.probed(256).data(data).start();
         int bytes = 100 * MIB;
-        Amqp10HostileClient sender = peer(0).attachSender(0, "large");
+        RawAmqp10Client sender = peer(0).attachSender(0, "large");
         SmallMessageLoop small = new SmallMessageLoop(peer(0));
         byte[] sent = sendLarge(sender, 0, 0, bytes, durable, small::goOn);
         assertThat(sender.skipTo(Disposition.class).getState()).isEqualTo(Accepted.getInstance());
         small.goOn();
-        Amqp10HostileClient receiver = peer(0);
-        receiver.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "large")),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1)));
+        RawAmqp10Client receiver = peer(0);
+        receiver.send(Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(0, "large")),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.credit(0, 1)));
         receiver.skipTo(Attach.class);
         assertThat(receiveLarge(receiver, bytes, small::goOn)).isEqualTo(sent);
         small.goOn();
@@ -244,8 +245,8 @@ class Amqp10MemoryTest {
     private void assertMemoryBounded() throws IOException {
         assertThat(broker.liveHeapBytes()).isLessThan(100L << 20);
         assertThat(broker.directBytes()).isLessThan(48L << 20);
-        Amqp10HostileClient other = Amqp10HostileClient.open(broker.port(), 0);
-        other.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "other")));
+        RawAmqp10Client other = RawAmqp10Client.open(broker.port(), 0);
+        other.send(Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(0, "other")));
         other.skipTo(Attach.class);
         other.closeGracefully();
     }
@@ -256,7 +257,7 @@ class Amqp10MemoryTest {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         List<Thread> floods = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
-            Amqp10HostileClient peer = peer(0);
+            RawAmqp10Client peer = peer(0);
             for (int handle = 0; handle < 4; handle++) {
                 peer.attachSender(handle, "q");
             }
@@ -264,7 +265,7 @@ class Amqp10MemoryTest {
                 try {
                     for (int handle = 0; handle < 4; handle++) {
                         byte[] head = {0, 0x53, 0x75, (byte) 0xB0, 6, 0x40, 0, 0};
-                        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(handle, handle).setMore(true),
+                        peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(handle, handle).setMore(true),
                                 head));
                     }
                     for (int round = 0; round < 400; round++) {
@@ -277,7 +278,7 @@ class Amqp10MemoryTest {
         }
         assertThat(TrafficProbe.awaitStall(broker, "bytesIn", MIB)).contains("connections=5,");
         assertMemoryBounded();
-        for (Amqp10HostileClient peer : peers) {
+        for (RawAmqp10Client peer : peers) {
             peer.reset();
         }
         for (Thread flood : floods) {
@@ -288,20 +289,20 @@ class Amqp10MemoryTest {
     @Test
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
-        Amqp10HostileClient publisher = peer(0).attachSender(0, "q");
+        RawAmqp10Client publisher = peer(0).attachSender(0, "q");
         for (int i = 0; i < 200; i++) {
             publisher.send(Amqp10TestFrames.frame(
-                    0, Amqp10HostileClient.transfer(0, i), Amqp10TestFrames.encode(new Data(new byte[50_000]))));
+                    0, RawAmqp10Client.transfer(0, i), Amqp10TestFrames.encode(new Data(new byte[50_000]))));
             publisher.skipTo(Disposition.class);
         }
         for (int i = 0; i < 20; i++) {
-            Amqp10HostileClient lazy = peer(SMALL_RECEIVE_BUFFER);
+            RawAmqp10Client lazy = peer(SMALL_RECEIVE_BUFFER);
             for (int handle = 0; handle < 50; handle++) {
-                Attach attach = Amqp10HostileClient.receiver(handle, "q").setSenderSettleMode(
+                Attach attach = RawAmqp10Client.receiver(handle, "q").setSenderSettleMode(
                         handle % 2 == 0 ? SenderSettleMode.UNSETTLED : SenderSettleMode.SETTLED);
                 attach.getSource().setDistributionMode(org.apache.qpid.protonj2.types.Symbol.valueOf("copy"));
                 lazy.send(Amqp10TestFrames.frame(0, attach),
-                        Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(handle, 1_000)));
+                        Amqp10TestFrames.frame(0, RawAmqp10Client.credit(handle, 1_000)));
             }
         }
         assertThat(TrafficProbe.awaitStall(broker, "bytesOut", MIB)).contains("connections=21,");
@@ -312,10 +313,10 @@ class Amqp10MemoryTest {
     @Test
     void shouldBoundUnreadResponses() throws Exception {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
-        Amqp10HostileClient lazy = peer(SMALL_RECEIVE_BUFFER);
+        RawAmqp10Client lazy = peer(SMALL_RECEIVE_BUFFER);
         byte[][] echoes = new byte[2_000][];
-        Arrays.fill(echoes, Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1).setHandle(0).setEcho(true)));
-        lazy.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "q")));
+        Arrays.fill(echoes, Amqp10TestFrames.frame(0, RawAmqp10Client.credit(0, 1).setHandle(0).setEcho(true)));
+        lazy.send(Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(0, "q")));
         byte[] all = Amqp10TestFrames.join(echoes);
         Thread flood = Thread.ofVirtual().start(() -> {
             try {

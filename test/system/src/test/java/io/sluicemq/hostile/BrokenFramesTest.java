@@ -2,6 +2,7 @@ package io.sluicemq.hostile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.io.IOException;
@@ -100,11 +101,11 @@ class BrokenFramesTest {
     @ParameterizedTest(name = "{1}, {0}")
     @MethodSource("wrongFramesInEachState")
     void shouldCloseWithErrorAndLogOnce(String state, String wrong) throws IOException {
-        try (Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port())) {
+        try (RawAmqp091Client peer = RawAmqp091Client.dial(broker.port())) {
             peer.send(RawFrames.join(STATES.get(state).toArray(byte[][]::new)));
             peer.send(WRONG.get(wrong), RawFrames.heartbeat());
             RawFrame close = null;
-            for (RawFrame frame = peer.read(); frame != null; frame = peer.read()) {
+            for (RawFrame frame = peer.readRaw(); frame != null; frame = peer.readRaw()) {
                 if (frame.isMethod(10, 50)) {
                     close = frame;
                     peer.send(RawFrames.connectionCloseOk());
@@ -123,7 +124,7 @@ class BrokenFramesTest {
     void shouldHandleTruncationAtAnyOffset() throws IOException {
         int end = conversation("q").length;
         for (int length = 0; length < end; length++) {
-            try (Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port())) {
+            try (RawAmqp091Client peer = RawAmqp091Client.dial(broker.port())) {
                 peer.send(Arrays.copyOf(conversation("q" + length), length));
                 if (length % 3 == 0) {
                     peer.reset();
@@ -149,7 +150,7 @@ class BrokenFramesTest {
     @Test
     void shouldRateLimitHandshakeErrorLogs() throws IOException {
         for (int i = 0; i < 200; i++) {
-            try (Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port())) {
+            try (RawAmqp091Client peer = RawAmqp091Client.dial(broker.port())) {
                 peer.send(RawFrames.protocolHeader(), RawFrames.channelOpen(1));
                 assertThat(peer.connectionCloseCode()).isEqualTo(505);
                 peer.readToEnd();
@@ -160,14 +161,14 @@ class BrokenFramesTest {
 
     @Test
     void shouldAcceptBoundaryNamesAndNumbers() throws IOException {
-        try (Amqp091HostileClient peer = broker.peer()) {
+        try (RawAmqp091Client peer = broker.peer()) {
             String longest = "n".repeat(255);
             for (String name : List.of(longest, "\u0000", "ä".repeat(127))) {
                 peer.send(RawFrames.queueDeclare(1, name, none -> {}, false, false, true));
                 peer.expect(1, 50, 11);
                 peer.send(RawFrames.message(1, "", name, new byte[0], 10), RawFrames.get(1, name, true));
                 peer.skipTo(1, 60, 71);
-                peer.read();
+                peer.readRaw();
                 peer.send(RawFrames.queueDelete(1, name));
                 peer.skipTo(1, 50, 41);
             }

@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.LimitConfigKeys;
@@ -48,8 +49,8 @@ final class LeakCheckedBroker implements AutoCloseable {
         return broker;
     }
 
-    Amqp091HostileClient peer() throws IOException {
-        return Amqp091HostileClient.withChannel(port());
+    RawAmqp091Client peer() throws IOException {
+        return RawAmqp091Client.withChannel(port());
     }
 
     /** Returns the logged messages without timestamps or logger names. */
@@ -83,7 +84,7 @@ final class LeakCheckedBroker implements AutoCloseable {
 
     /** Asserts that a new client is served. */
     void assertServesOthers() throws IOException {
-        try (Amqp091HostileClient other = peer()) {
+        try (RawAmqp091Client other = peer()) {
             other.send(
                     io.sluicemq.protocol.amqp091.codec.RawFrames.queueDeclare(1, "", none -> {}, false, false, true));
             other.expect(1, 50, 11);

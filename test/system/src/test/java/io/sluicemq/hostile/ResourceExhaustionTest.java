@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -29,7 +30,7 @@ class ResourceExhaustionTest {
 
     @Test
     void shouldEnforceChannelMax() throws IOException {
-        try (Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port())) {
+        try (RawAmqp091Client peer = RawAmqp091Client.open(broker.port())) {
             for (int channel = 1; channel <= 2047; channel++) {
                 peer.send(RawFrames.channelOpen(channel));
             }
@@ -43,7 +44,7 @@ class ResourceExhaustionTest {
 
     @Test
     void shouldReuseChannelNumberAfterSimultaneousClose() throws IOException {
-        try (Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port())) {
+        try (RawAmqp091Client peer = RawAmqp091Client.open(broker.port())) {
             for (int i = 0; i < 500; i++) {
                 // Both sides close the channel simultaneously, and its number is reused immediately.
                 peer.send(RawFrames.channelOpen(1), RawFrames.queuePurge(1, "missing", false),
@@ -55,7 +56,7 @@ class ResourceExhaustionTest {
 
     @Test
     void shouldTakeThousandsOfQueuesBindingsAndConsumersOfOneConnection() throws IOException {
-        try (Amqp091HostileClient peer = broker.peer()) {
+        try (RawAmqp091Client peer = broker.peer()) {
             for (int i = 0; i < 5_000; i++) {
                 int number = i;
                 peer.send(RawFrames.queueDeclare(1, "q" + i, none -> {}, false, false, true, false, true),
@@ -76,7 +77,7 @@ class ResourceExhaustionTest {
     @Test
     void shouldFollowLongDeadLetterChainAndBreakCycle() throws IOException {
         int queues = 500;
-        try (Amqp091HostileClient peer = broker.peer()) {
+        try (RawAmqp091Client peer = broker.peer()) {
             for (int i = 0; i < queues; i++) {
                 String next = "c" + (i + 1) % queues;
                 peer.send(RawFrames.queueDeclare(1, "c" + i, table -> table.field("x-dead-letter-exchange", "")
@@ -98,8 +99,8 @@ class ResourceExhaustionTest {
     void shouldKeepUndeliverableMessagesWithoutCycling() throws IOException {
         byte[] large =
                 new RawArguments().shortInt(0x2000).table(table -> table.field("large", "x".repeat(6000))).toBytes();
-        try (Amqp091HostileClient peer = broker.peer();
-                Amqp091HostileClient consumer = Amqp091HostileClient.open(broker.port(), 0, 100, 4096, 0).channel(1)) {
+        try (RawAmqp091Client peer = broker.peer();
+                RawAmqp091Client consumer = RawAmqp091Client.open(broker.port(), 0, 100, 4096, 0).channel(1)) {
             peer.send(RawFrames.queueDeclare(1, "q", table -> table.field("x-dead-letter-exchange", "")
                     .field("x-dead-letter-routing-key", "q")));
             peer.expect(1, 50, 11);
@@ -122,7 +123,7 @@ class ResourceExhaustionTest {
 
     @Test
     void shouldServeOthersDuringARequeueStorm() throws IOException {
-        try (Amqp091HostileClient peer = broker.peer()) {
+        try (RawAmqp091Client peer = broker.peer()) {
             peer.send(RawFrames.queueDeclare(1, "q", none -> {}, false, false, true));
             peer.expect(1, 50, 11);
             peer.send(RawFrames.message(1, "", "q", new byte[10], 100),
@@ -141,9 +142,9 @@ class ResourceExhaustionTest {
 
     @Test
     void shouldCleanUpAfterDisconnectMidOperation() throws IOException {
-        try (Amqp091HostileClient keeper = broker.peer().queue(1, "q")) {
+        try (RawAmqp091Client keeper = broker.peer().queue(1, "q")) {
             for (int i = 0; i < 60; i++) {
-                Amqp091HostileClient peer = broker.peer().channel(2).channel(3);
+                RawAmqp091Client peer = broker.peer().channel(2).channel(3);
                 peer.send(RawFrames.txSelect(1), RawFrames.message(1, "", "q", new byte[2_000_000], 100_000),
                         RawFrames.consume(2, "q", "t", none -> {}, false, i % 2 == 0, false, false),
                         RawFrames.message(2, "", "q", new byte[10], 100),
@@ -168,16 +169,16 @@ class ResourceExhaustionTest {
 
     @Test
     void shouldReleaseThousandsOfUnauthenticatedConnections() throws IOException {
-        List<Amqp091HostileClient> peers = new ArrayList<>();
+        List<RawAmqp091Client> peers = new ArrayList<>();
         for (int i = 0; i < 900; i++) {
-            Amqp091HostileClient peer = Amqp091HostileClient.connect(broker.port());
+            RawAmqp091Client peer = RawAmqp091Client.dial(broker.port());
             peers.add(peer);
             if (i % 2 == 0) {
                 peer.send(RawFrames.protocolHeader());
             }
         }
         broker.assertServesOthers();
-        for (Amqp091HostileClient peer : peers) {
+        for (RawAmqp091Client peer : peers) {
             peer.reset();
         }
     }

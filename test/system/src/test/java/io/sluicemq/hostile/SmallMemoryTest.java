@@ -3,7 +3,8 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -38,7 +39,7 @@ class SmallMemoryTest {
     private static final int SMALL_RECEIVE_BUFFER = 4096;
 
     private BrokerProcess broker;
-    private final List<Amqp091HostileClient> peers = new ArrayList<>();
+    private final List<RawAmqp091Client> peers = new ArrayList<>();
 
     @BeforeEach
     void start() throws Exception {
@@ -48,11 +49,11 @@ class SmallMemoryTest {
 
     @AfterEach
     void recovers() throws IOException {
-        for (Amqp091HostileClient peer : peers) {
+        for (RawAmqp091Client peer : peers) {
             peer.reset();
         }
         await().atMost(Duration.ofSeconds(20)).until(() -> broker.counters().contains("connections=0,"));
-        try (Amqp091HostileClient tidy = Amqp091HostileClient.withChannel(broker.port())) {
+        try (RawAmqp091Client tidy = RawAmqp091Client.withChannel(broker.port())) {
             tidy.send(RawFrames.queueDelete(1, "q"), RawFrames.exchangeDelete(1, "f", false, false));
             tidy.skipTo(1, 50, 41);
             tidy.skipTo(1, 40, 21);
@@ -68,21 +69,21 @@ class SmallMemoryTest {
         broker.close();
     }
 
-    private Amqp091HostileClient peer(int receiveBufferBytes) throws IOException {
-        Amqp091HostileClient peer =
-                Amqp091HostileClient.open(broker.port(), receiveBufferBytes, 2047, 131_072, 0).channel(1);
+    private RawAmqp091Client peer(int receiveBufferBytes) throws IOException {
+        RawAmqp091Client peer =
+                RawAmqp091Client.open(broker.port(), receiveBufferBytes, 2047, 131_072, 0).channel(1);
         peers.add(peer);
         return peer;
     }
 
-    private Amqp091HostileClient publisher() throws IOException {
-        Amqp091HostileClient publisher = peer(0).queue(1, "q");
+    private RawAmqp091Client publisher() throws IOException {
+        RawAmqp091Client publisher = peer(0).queue(1, "q");
         broker.refusePaging();
         return publisher;
     }
 
     /** Sends until the broker stops reading. The thread ends when the connection closes. */
-    private static Thread flood(Amqp091HostileClient peer, byte[] frames, int times) {
+    private static Thread flood(RawAmqp091Client peer, byte[] frames, int times) {
         return Thread.ofVirtual().start(() -> {
             try {
                 for (int i = 0; i < times; i++) {
@@ -103,7 +104,7 @@ class SmallMemoryTest {
     private void assertMemoryBounded() throws IOException {
         assertThat(broker.liveHeapBytes()).isLessThan(100L << 20);
         assertThat(broker.directBytes()).isLessThan(48L << 20);
-        try (Amqp091HostileClient other = Amqp091HostileClient.withChannel(broker.port())) {
+        try (RawAmqp091Client other = RawAmqp091Client.withChannel(broker.port())) {
             other.send(RawFrames.queueDeclare(1, "", none -> {}, false, false, true));
             other.expect(1, 50, 11);
             other.closeGracefully();
@@ -122,22 +123,22 @@ class SmallMemoryTest {
                 flood(publisher(), many(RawFrames.message(1, "", "q", new byte[1], 100), 1_000), messages / 1_000);
         awaitBlocked();
         assertMemoryBounded();
-        Amqp091HostileClient consumer = peer(0);
+        RawAmqp091Client consumer = peer(0);
         consumer.send(RawFrames.consume(1, "q", "t", none -> {}, false, true, false, true));
         for (int i = 0; i < messages * 3; i++) {
-            assertThat(consumer.read()).isNotNull();
+            assertThat(consumer.readRaw()).isNotNull();
         }
         flood.join();
     }
 
     @Test
     void shouldDeferGetsForNonReadingPeer() throws IOException {
-        Amqp091HostileClient publisher = publisher();
+        RawAmqp091Client publisher = publisher();
         for (int i = 0; i < 20; i++) {
             publisher.send(RawFrames.message(1, "", "q", new byte[200_000], 100_000));
         }
         publisher.depth(1, "q");
-        Amqp091HostileClient getter = peer(SMALL_RECEIVE_BUFFER);
+        RawAmqp091Client getter = peer(SMALL_RECEIVE_BUFFER);
         flood(getter, many(RawFrames.join(RawFrames.get(1, "q", false), RawFrames.recover(1, true)), 500), 100);
         assertThat(TrafficProbe.awaitStall(broker, "bytesOut", 200_000)).contains("connections=2,");
         assertMemoryBounded();
@@ -145,8 +146,8 @@ class SmallMemoryTest {
 
     @Test
     void shouldBoundOutputForThousandsOfConsumers() throws IOException {
-        Amqp091HostileClient publisher = publisher();
-        Amqp091HostileClient consumer = peer(SMALL_RECEIVE_BUFFER);
+        RawAmqp091Client publisher = publisher();
+        RawAmqp091Client consumer = peer(SMALL_RECEIVE_BUFFER);
         for (int i = 0; i < 2_000; i++) {
             consumer.send(RawFrames.consume(1, "q", "t" + i, none -> {}, false, true, false, true));
         }
@@ -157,8 +158,8 @@ class SmallMemoryTest {
 
     @Test
     void shouldBoundRepliesThatAreNotRead() throws IOException {
-        Amqp091HostileClient server = publisher();
-        Amqp091HostileClient client = peer(SMALL_RECEIVE_BUFFER);
+        RawAmqp091Client server = publisher();
+        RawAmqp091Client client = peer(SMALL_RECEIVE_BUFFER);
         byte[] wantsReplies = new RawArguments().shortInt(0x0200).shortString("amq.rabbitmq.reply-to").toBytes();
         List<String> addresses = new ArrayList<>();
         for (int channel = 2; channel <= 31; channel++) {
@@ -171,7 +172,7 @@ class SmallMemoryTest {
         server.send(RawFrames.consume(1, "q", "t", none -> {}, false, true, false, true));
         while (addresses.size() < 30) {
             server.skipTo(1, 60, 60);
-            ByteBuffer header = ByteBuffer.wrap(server.read().payload()).position(14);
+            ByteBuffer header = ByteBuffer.wrap(server.readRaw().payload()).position(14);
             addresses.add(RawFrame.shortString(header));
         }
         for (String address : addresses) {
@@ -185,7 +186,7 @@ class SmallMemoryTest {
 
     @Test
     void shouldCountTheEntriesOfAFanOut() throws IOException {
-        Amqp091HostileClient publisher = publisher();
+        RawAmqp091Client publisher = publisher();
         publisher.send(RawFrames.exchangeDeclare(1, "f", "fanout", none -> {}, false, false, false, false, false));
         publisher.expect(1, 40, 11);
         for (int i = 0; i < 1_000; i++) {
@@ -201,7 +202,7 @@ class SmallMemoryTest {
 
     @Test
     void shouldBoundAnEndlessTransaction() throws Exception {
-        Amqp091HostileClient publisher = publisher();
+        RawAmqp091Client publisher = publisher();
         publisher.send(RawFrames.txSelect(1));
         publisher.expect(1, 90, 11);
         flood(publisher, many(RawFrames.message(1, "", "q", new byte[10_000], 100_000), 100), 200).join();
@@ -230,22 +231,22 @@ class SmallMemoryTest {
         List<Thread> floods = new ArrayList<>();
         byte[] body = many(RawFrames.body(1, new byte[1 << 16]), size >> 16);
         for (int i = 0; i < 8; i++) {
-            Amqp091HostileClient publisher = publisher();
+            RawAmqp091Client publisher = publisher();
             publisher.send(RawFrames.publish(1, "", "q", false, false),
                     RawFrames.header(1, size, RawFrames.persistent()));
             floods.add(flood(publisher, body, 1));
         }
-        Amqp091HostileClient idle = peer(SMALL_RECEIVE_BUFFER);
+        RawAmqp091Client idle = peer(SMALL_RECEIVE_BUFFER);
         idle.send(RawFrames.qos(1, 0, 1, false), RawFrames.consume(1, "q", "t", none -> {}, false, false, false, true));
-        Amqp091HostileClient consumer = peer(0);
+        RawAmqp091Client consumer = peer(0);
         consumer.send(RawFrames.qos(1, 0, 1, false));
         consumer.expect(1, 60, 11);
         consumer.send(RawFrames.consume(1, "q", "t", none -> {}, false, true, false, true));
         for (int i = 0; i < 7; i++) {
             consumer.skipTo(1, 60, 60);
-            assertThat(ByteBuffer.wrap(consumer.read().payload()).getLong(4)).isEqualTo(size);
+            assertThat(ByteBuffer.wrap(consumer.readRaw().payload()).getLong(4)).isEqualTo(size);
             for (long left = size; left > 0;) {
-                left -= consumer.read().payload().length;
+                left -= consumer.readRaw().payload().length;
             }
         }
         for (Thread flood : floods) {
@@ -260,7 +261,7 @@ class SmallMemoryTest {
     void shouldReadAllInputOfBlockedPublisherAfterHalfClose() throws Exception {
         flood(publisher(), RawFrames.message(1, "", "q", new byte[100_000], 100_000), 10_000);
         awaitBlocked();
-        Amqp091HostileClient last = peer(0);
+        RawAmqp091Client last = peer(0);
         last.send(RawFrames.queueDeclare(1, "last", none -> {}));
         last.expect(1, 50, 11);
         // The alarm blocks only the producers of the large queue.
@@ -269,11 +270,11 @@ class SmallMemoryTest {
         last.shutdownOutput();
         broker.counters(); // a round trip through every event loop
         peers.removeFirst().reset();
-        Amqp091HostileClient reader = peer(0);
+        RawAmqp091Client reader = peer(0);
         reader.send(RawFrames.queuePurge(1, "q", true));
         reader.send(RawFrames.consume(1, "last", "t", none -> {}, false, true, false, true));
         for (int i = 0; i < 100 * 3; i++) {
-            assertThat(reader.read()).isNotNull();
+            assertThat(reader.readRaw()).isNotNull();
         }
         last.readToEnd();
         reader.send(RawFrames.queueDelete(1, "last"));
@@ -283,7 +284,7 @@ class SmallMemoryTest {
     /** Core does not declare a size in advance. */
     @Test
     void shouldRefuseMessagesThatWouldExhaustTheHeap() throws IOException {
-        Amqp091HostileClient publisher = publisher();
+        RawAmqp091Client publisher = publisher();
         publisher.send(RawFrames.publish(1, "", "q", false, false),
                 RawFrames.header(1, 100 << 20, RawFrames.persistent()));
         assertThat(publisher.channelCloseCode(1)).isEqualTo(406);

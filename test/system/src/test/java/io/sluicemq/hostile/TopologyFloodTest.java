@@ -3,7 +3,9 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
@@ -76,8 +78,8 @@ class TopologyFloodTest {
     @ParameterizedTest
     @CsvSource({"queue, 6500", "selector, 40", "arguments, 110", "topic, 1300", "headers, 680"})
     void shouldRefuseDefinitionsBeforeTheyExceedTheBudget(String kind, int count) throws IOException {
-        try (Amqp091HostileClient flood = Amqp091HostileClient.withChannel(broker.port()).readTimeout(60_000);
-                Amqp091HostileClient bystander = Amqp091HostileClient.withChannel(broker.port())) {
+        try (RawAmqp091Client flood = RawAmqp091Client.withChannel(broker.port()).readTimeout(60_000);
+                RawAmqp091Client bystander = RawAmqp091Client.withChannel(broker.port())) {
             long before = broker.liveHeapBytes();
             flood.send(exclusiveQueue("q", none -> {}));
             for (int i = 0; i < count; i++) {
@@ -100,7 +102,7 @@ class TopologyFloodTest {
     @CsvSource({"aa, 7500, b", "aa, 7500, b%", "a_, 60, b%"}) // the last selector is evaluated in a later turn
     void shouldConfirmPublishesWhateverASubscribersSelectorCosts(String unit, int count, String end)
             throws IOException {
-        try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port())) {
+        try (RawAmqp091Client peer = RawAmqp091Client.withChannel(broker.port())) {
             String selector = "s LIKE '%" + unit.repeat(count) + end + "'";
             peer.send(exclusiveQueue("q", table -> table.field("x-filter", selector)),
                     RawFrames.confirmSelect(1, true));
@@ -115,8 +117,8 @@ class TopologyFloodTest {
     @Test
     void shouldYieldBetweenExpensivePublishesAndRefuseOneOverTheLimit() throws IOException {
         String key = "a.".repeat(120);
-        try (Amqp091HostileClient peer = Amqp091HostileClient.withChannel(broker.port());
-                Amqp10HostileClient sender = Amqp10HostileClient.open(broker.port(), 0)) {
+        try (RawAmqp091Client peer = RawAmqp091Client.withChannel(broker.port());
+                RawAmqp10Client sender = RawAmqp10Client.open(broker.port(), 0)) {
             peer.send(exclusiveQueue("q", none -> {}),
                     RawFrames.queueBind(1, "q", "amq.topic", "#.a.".repeat(60) + "#", true, none -> {}));
             peer.send(IntStream.range(0, 100)
@@ -126,7 +128,7 @@ class TopologyFloodTest {
 
             sender.attachSender(0, "/exchanges/amq.topic/a");
             for (int id = 0; id < 3; id++) {
-                sender.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id), Amqp10TestFrames.join(
+                sender.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, id), Amqp10TestFrames.join(
                         Amqp10TestFrames.encode(
                                 new MessageAnnotations(Map.of(Symbol.valueOf("x-cc"), Collections.nCopies(250, key)))),
                         Amqp10TestFrames.encode(new Data(new byte[1])))));
@@ -138,11 +140,11 @@ class TopologyFloodTest {
 
     @Test
     void shouldRejectAMessageWhoseAnnotationsWouldDecodeToTooManyObjects() throws IOException {
-        try (Amqp10HostileClient sender = Amqp10HostileClient.open(broker.port(), 0)) {
+        try (RawAmqp10Client sender = RawAmqp10Client.open(broker.port(), 0)) {
             sender.attachSender(0, "/exchanges/amq.headers");
             byte[] annotations = Amqp10TestFrames.encode(
                     new MessageAnnotations(Map.of(Symbol.valueOf("x-a"), Collections.nCopies(66_000, List.of()))));
-            sender.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, 0), annotations));
+            sender.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, 0), annotations));
             assertThat(sender.skipTo(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
                     rejected -> assertThat(rejected.getError().getDescription()).contains("65536 values"));
         }
@@ -150,7 +152,7 @@ class TopologyFloodTest {
 
     @Test
     void shouldRefuseConsumersBeforeTheyExceedConnectionMemory() throws IOException {
-        try (Amqp091HostileClient flood = Amqp091HostileClient.withChannel(broker.port())) {
+        try (RawAmqp091Client flood = RawAmqp091Client.withChannel(broker.port())) {
             flood.send(exclusiveQueue("q", none -> {}));
             for (int i = 0; i < 90; i++) {
                 flood.send(RawFrames.consume(
@@ -162,12 +164,12 @@ class TopologyFloodTest {
 
     @Test
     void shouldNotRetainClosedConnectionsThroughTheirMessages() throws IOException {
-        try (Amqp091HostileClient owner = Amqp091HostileClient.withChannel(broker.port())) {
+        try (RawAmqp091Client owner = RawAmqp091Client.withChannel(broker.port())) {
             owner.send(exclusiveQueue("q", none -> {}));
             assertThat(owner.depth(1, "q")).isZero();
             long before = broker.liveHeapBytes();
             for (int i = 0; i < 200; i++) {
-                try (Amqp091HostileClient peer = Amqp091HostileClient.open(broker.port()).channel(2047)) {
+                try (RawAmqp091Client peer = RawAmqp091Client.open(broker.port()).channel(2047)) {
                     peer.send(RawFrames.message(2047, "", "q", new byte[1], 1));
                     peer.closeGracefully();
                 }

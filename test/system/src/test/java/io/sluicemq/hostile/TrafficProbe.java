@@ -2,7 +2,7 @@ package io.sluicemq.hostile;
 
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

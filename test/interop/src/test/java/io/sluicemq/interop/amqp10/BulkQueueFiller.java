@@ -2,7 +2,7 @@ package io.sluicemq.interop.amqp10;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.AMQP.BasicProperties;
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.InteropFixture;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package io.sluicemq.interop.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.hostile.Amqp10HostileClient;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
@@ -47,7 +47,7 @@ class EmptyBodyTest {
         return Amqp10TestFrames.join(sections.stream().map(Amqp10TestFrames::encode).toArray(byte[][]::new));
     }
 
-    private static Frame nextTransfer(Amqp10HostileClient peer) throws Exception {
+    private static Frame nextTransfer(RawAmqp10Client peer) throws Exception {
         for (Frame frame = peer.read(); frame != null; frame = peer.read()) {
             if (frame.performative() instanceof Transfer) {
                 return frame;
@@ -63,18 +63,18 @@ class EmptyBodyTest {
     void shouldBeDeliveredAsSentAfterARestart(@TempDir Path data) throws Exception {
         byte[] durable = Amqp10TestFrames.encode(new Header().setDurable(true));
         try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
-            Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), 0).attachSender(0, "orders");
+            RawAmqp10Client peer = RawAmqp10Client.open(broker.port(), 0).attachSender(0, "orders");
             for (int i = 0; i < 2 * BODIES.size(); i++) {
                 byte[] message = Amqp10TestFrames.join(durable, encoded(BODIES.get(i % BODIES.size())));
-                peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, i), message));
+                peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, i), message));
                 assertThat(peer.skipTo(Disposition.class).getState()).isEqualTo(Accepted.getInstance());
             }
             peer.closeGracefully();
         }
         try (EmbeddedBroker broker = EmbeddedBroker.startSmall(builder -> builder.data(data.resolve("data")))) {
-            Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), 0);
-            peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.receiver(0, "orders")),
-                    Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, BODIES.size())));
+            RawAmqp10Client peer = RawAmqp10Client.open(broker.port(), 0);
+            peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.receiver(0, "orders")),
+                    Amqp10TestFrames.frame(0, RawAmqp10Client.credit(0, BODIES.size())));
             for (List<Section<?>> each : BODIES) {
                 byte[] payload = nextTransfer(peer).payload();
                 byte[] sent = encoded(each);

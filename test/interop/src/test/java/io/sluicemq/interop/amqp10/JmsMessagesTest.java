@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.LongString;
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;

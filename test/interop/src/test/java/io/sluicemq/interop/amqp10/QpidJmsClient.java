@@ -2,7 +2,7 @@ package io.sluicemq.interop.amqp10;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.harness.BrokerUnderTest;
 import io.sluicemq.interop.lab.InteropFixture;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.BuiltinExchangeType;
-import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.hostile.Amqp10HostileClient;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
@@ -115,14 +115,14 @@ class RejectedLargeMessageTest {
         byte[] piece = Amqp10TestFrames.join(Amqp10TestFrames.encode(new Header().setDurable(true)),
                 Amqp10TestFrames.encode(new Data(new byte[100_000])));
         try (EmbeddedBroker broker = start(data)) {
-            Amqp10HostileClient peer = Amqp10HostileClient.open(broker.port(), 0).attachSender(0, "orders");
+            RawAmqp10Client peer = RawAmqp10Client.open(broker.port(), 0).attachSender(0, "orders");
             for (int i = 0; i < ROUNDS; i++) {
                 for (int sent = 0; sent < BYTES * 3 / 4; sent += piece.length) {
-                    peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, i).setMore(true), piece));
+                    peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, i).setMore(true), piece));
                 }
-                peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, i).setAborted(true)));
+                peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, i).setAborted(true)));
             }
-            peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, ROUNDS),
+            peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, ROUNDS),
                     Amqp10TestFrames.encode(new Data(new byte[1]))));
             Disposition outcome = peer.skipTo(Disposition.class);
             assertThat(outcome.getFirst()).isEqualTo(ROUNDS);

@@ -1,8 +1,8 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
-import static io.sluicemq.interop.cluster.InteropCluster.drain;
-import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
+import static io.sluicemq.harness.EmbeddedCluster.drain;
+import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -10,9 +10,10 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.interop.xa.XaQueues;
 import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.server.SluiceMQ;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -47,16 +48,16 @@ import org.junit.jupiter.api.io.TempDir;
 /** Kills and pauses the processes of a cluster. */
 class ClusterFailoverTest {
 
-    private InteropCluster cluster;
+    private EmbeddedCluster cluster;
 
     @BeforeEach
     void configure(@TempDir Path directory) {
-        cluster = new InteropCluster(directory, "a", "b", "c");
+        cluster = new EmbeddedCluster(directory, "a", "b", "c");
     }
 
     @AfterEach
     void stop() throws Exception {
-        cluster.stop();
+        cluster.close();
     }
 
     @Test

@@ -1,8 +1,8 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
-import static io.sluicemq.interop.cluster.InteropCluster.drain;
-import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
+import static io.sluicemq.harness.EmbeddedCluster.drain;
+import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -13,6 +13,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultSaslConfig;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
@@ -51,7 +52,7 @@ import tools.jackson.databind.json.JsonMapper;
 @Tag("full")
 class ClusterForwardingTest {
 
-    private static InteropCluster cluster;
+    private static EmbeddedCluster cluster;
     private static TestCertificates certificates;
     private static HttpClient http;
 
@@ -61,7 +62,7 @@ class ClusterForwardingTest {
         String identity = "certificate: '%s', key: '%s'".formatted(certificates.certificate("server"),
                 certificates.key("server"));
         Path ca = certificates.certificate("ca");
-        cluster = new InteropCluster(directory, "a", "b", "c");
+        cluster = new EmbeddedCluster(directory, "a", "b", "c");
         cluster.clusterKeys += "tls: {%s, ca: '%s'},".formatted(identity, ca);
         cluster.listeners =
                 "secure: {port: 0, tls: {%s, client-ca: '%s', client-auth: required}},".formatted(identity, ca);
@@ -84,7 +85,7 @@ class ClusterForwardingTest {
 
     @AfterAll
     static void stop() throws Exception {
-        cluster.stop();
+        cluster.close();
         assertThat(List.of("a", "b", "c")).allMatch(name -> cluster.node(name).failedTasks() == 0);
     }
 
@@ -294,7 +295,7 @@ class ClusterForwardingTest {
         Channel channel = cluster.connect("b").createChannel();
         channel.queueDeclare("traced", true, false, false, null);
         channel.confirmSelect();
-        InteropCluster.publish(channel, "traced", "order");
+        EmbeddedCluster.publish(channel, "traced", "order");
         channel.queuePurge("traced");
         assertThat(askFollower("POST", "/api/trace/%2F", "guest", "{}").body()).contains("\"state\":\"purged\"");
         channel.queueDeclare("replayed", true, false, false, null); // replicates the events that the trace has written
@@ -306,7 +307,7 @@ class ClusterForwardingTest {
                         .contains("\"state\":\"purged\""));
         askFollower("POST", "/api/queues/%2F/traced/replay", "guest", "{\"queue\":\"replayed\"}");
         try (Connection connection = cluster.connect("c")) {
-            assertThat(InteropCluster.drain(connection.createChannel(), "replayed")).containsExactly("order");
+            assertThat(EmbeddedCluster.drain(connection.createChannel(), "replayed")).containsExactly("order");
         }
     }
 }

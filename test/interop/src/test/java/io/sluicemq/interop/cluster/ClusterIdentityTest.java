@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.interop.identity.IdentityBroker;
 import io.sluicemq.interop.identity.TestDirectory;
 import io.sluicemq.interop.identity.TestIssuer;
@@ -22,7 +23,7 @@ class ClusterIdentityTest {
 
     @Test
     void shouldLogInThroughAFollowerUnderEachLeader(@TempDir Path files) throws Exception {
-        InteropCluster cluster = new InteropCluster(files, "a", "b", "c");
+        EmbeddedCluster cluster = new EmbeddedCluster(files, "a", "b", "c");
         try {
             TestIssuer issuer = cluster.closing(new TestIssuer());
             cluster.rootKeys = IdentityBroker.ACCOUNTS + issuer.configuration("")
@@ -36,20 +37,21 @@ class ClusterIdentityTest {
 
             for (String leader : List.of("a", "b")) {
                 cluster.lead(leader);
-                await().atMost(InteropCluster.TIMEOUT).until(() -> leader.equals(cluster.admin("c").status().leader()));
+                await().atMost(EmbeddedCluster.TIMEOUT)
+                        .until(() -> leader.equals(cluster.admin("c").status().leader()));
 
                 for (String password : List.of(token, TestDirectory.PASSWORD)) {
                     ConnectionFactory factory = new ConnectionFactory();
                     factory.setUsername("lea");
                     factory.setPassword(password);
                     // The follower closes the connections that it relayed before it learned of the new leader.
-                    await().atMost(InteropCluster.TIMEOUT).ignoreExceptions().untilAsserted(() -> InteropCluster
+                    await().atMost(EmbeddedCluster.TIMEOUT).ignoreExceptions().untilAsserted(() -> EmbeddedCluster
                             .publish(cluster.connect(factory, cluster.port("c")).createChannel(), "q", "text"));
                 }
                 assertThat(http.send(whoami, HttpResponse.BodyHandlers.ofString()).body()).contains("olga");
             }
         } finally {
-            cluster.stop();
+            cluster.close();
         }
     }
 }

@@ -7,6 +7,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.EmbeddedCluster;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -18,16 +19,16 @@ import org.junit.jupiter.api.io.TempDir;
 
 @Tag("full")
 class ClusterLargeWorkTest {
-    private InteropCluster cluster;
+    private EmbeddedCluster cluster;
 
     @BeforeEach
     void configure(@TempDir Path directory) {
-        cluster = new InteropCluster(directory, "a", "b", "c");
+        cluster = new EmbeddedCluster(directory, "a", "b", "c");
     }
 
     @AfterEach
     void stop() throws Exception {
-        cluster.stop();
+        cluster.close();
     }
 
     @Test
@@ -56,13 +57,13 @@ class ClusterLargeWorkTest {
         cluster.rootKeys = "";
         cluster.writeConfig("a");
         cluster.node("a").reload();
-        blocked.waitForConfirmsOrDie(InteropCluster.TIMEOUT.toMillis());
+        blocked.waitForConfirmsOrDie(EmbeddedCluster.TIMEOUT.toMillis());
 
         cluster.lead("b");
 
         Channel channel = cluster.connect("b").createChannel();
         assertThat(channel.messageCount("sliced")).isEqualTo(5_001);
         assertThat(channel.basicGet("sliced", true).getBody()).isEqualTo(large.getBytes(UTF_8));
-        assertThat(InteropCluster.drain(channel, "spooled")).isEqualTo(spooled);
+        assertThat(EmbeddedCluster.drain(channel, "spooled")).isEqualTo(spooled);
     }
 }

@@ -4,7 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.LoginCheck;
 import io.sluicemq.management.AdminSocketClient;
 import java.net.Socket;
@@ -22,13 +23,13 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("full")
 class ClusteredShardsTest {
 
-    private static InteropCluster holder;
-    private static InteropCluster entry;
+    private static EmbeddedCluster holder;
+    private static EmbeddedCluster entry;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        holder = new InteropCluster(directory, "a1", "a2", "a3");
-        entry = new InteropCluster(directory, "b1", "b2", "b3");
+        holder = new EmbeddedCluster(directory, "a1", "a2", "a3");
+        entry = new EmbeddedCluster(directory, "b1", "b2", "b3");
         String keys = """
                 shards:
                   name: NAME
@@ -39,15 +40,15 @@ class ClusteredShardsTest {
         entry.rootKeys = keys.replace("NAME", "b");
         holder.startAll();
         entry.startAll();
-        await().atMost(InteropCluster.TIMEOUT).ignoreExceptions().until(() -> entry.connect("b2").isOpen());
+        await().atMost(EmbeddedCluster.TIMEOUT).ignoreExceptions().until(() -> entry.connect("b2").isOpen());
     }
 
     @AfterAll
     static void stop() throws Exception {
         try {
-            entry.stop();
+            entry.close();
         } finally {
-            holder.stop();
+            holder.close();
         }
     }
 
@@ -64,7 +65,7 @@ class ClusteredShardsTest {
     @Test
     void shouldShowTheClientsOwnAddress() throws Exception {
         Socket socket = new Socket("127.0.0.1", entry.port("b2"));
-        try (var _ = new StompClient(socket, InteropCluster.TIMEOUT, "login", "guest", "passcode", "guest")) {
+        try (var _ = new StompClient(socket, EmbeddedCluster.TIMEOUT, "login", "guest", "passcode", "guest")) {
             assertThat(AdminSocketClient.request(holder.data("a1"), "GET", "/api/connections", null).json().toString())
                     .contains("127.0.0.1:" + socket.getLocalPort() + " -> 127.0.0.1:" + entry.port("b2"));
         }
@@ -79,6 +80,6 @@ class ClusteredShardsTest {
             socket.getOutputStream().write(("CONNECT\nlogin:guest\npasscode:guest\n\n\0"
                     + "SEND\ndestination:/queue/script\nreceipt:r\n\nm\0".repeat(200)).getBytes(UTF_8));
         }
-        await().atMost(InteropCluster.TIMEOUT).until(() -> channel.messageCount("script") == 200);
+        await().atMost(EmbeddedCluster.TIMEOUT).until(() -> channel.messageCount("script") == 200);
     }
 }

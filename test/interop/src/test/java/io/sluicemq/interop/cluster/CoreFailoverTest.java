@@ -1,13 +1,14 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
-import static io.sluicemq.interop.cluster.InteropCluster.drain;
+import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
+import static io.sluicemq.harness.EmbeddedCluster.drain;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
-import io.sluicemq.clients.JavaxJmsAdapter;
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
 import java.lang.reflect.Field;
@@ -33,16 +34,16 @@ class CoreFailoverTest {
     private static final Map<String, Object> FAILOVER = Map.of(
             CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L, "CallTimeout", 2 * TIMEOUT.toMillis());
 
-    private InteropCluster cluster;
+    private EmbeddedCluster cluster;
 
     @BeforeEach
     void configure(@TempDir Path directory) {
-        cluster = new InteropCluster(directory, "a", "b", "c");
+        cluster = new EmbeddedCluster(directory, "a", "b", "c");
     }
 
     @AfterEach
     void stop() throws Exception {
-        cluster.stop();
+        cluster.close();
     }
 
     @Test

@@ -1,14 +1,15 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
-import static io.sluicemq.interop.cluster.InteropCluster.drain;
-import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
+import static io.sluicemq.harness.EmbeddedCluster.drain;
+import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.harness.EmbeddedCluster;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -28,13 +29,13 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("full")
 class FederatedClustersTest {
 
-    private static InteropCluster east;
-    private static InteropCluster west;
+    private static EmbeddedCluster east;
+    private static EmbeddedCluster west;
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        east = new InteropCluster(directory, "e1", "e2");
-        west = new InteropCluster(directory, "w1", "w2");
+        east = new EmbeddedCluster(directory, "e1", "e2");
+        west = new EmbeddedCluster(directory, "w1", "w2");
         east.clusterKeys += "follower-clients: redirect,";
         east.rootKeys = "virtual-hosts: [/, other]";
         west.rootKeys = """
@@ -47,8 +48,8 @@ class FederatedClustersTest {
 
     @AfterAll
     static void stop() throws Exception {
-        west.stop();
-        east.stop();
+        west.close();
+        east.close();
     }
 
     @Test

@@ -1,7 +1,7 @@
 package io.sluicemq.interop.cluster;
 
-import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
-import static io.sluicemq.interop.cluster.InteropCluster.publish;
+import static io.sluicemq.harness.EmbeddedCluster.TIMEOUT;
+import static io.sluicemq.harness.EmbeddedCluster.publish;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -15,6 +15,7 @@ import com.rabbitmq.client.amqp.BackOffDelayPolicy;
 import com.rabbitmq.client.amqp.Publisher;
 import com.rabbitmq.client.amqp.Resource;
 import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
+import io.sluicemq.harness.EmbeddedCluster;
 import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.JMSContext;
 import java.nio.charset.StandardCharsets;
@@ -37,7 +38,7 @@ import org.apache.qpid.protonj2.client.Sender;
 enum ReconnectingClient {
     QPID_JMS {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) {
+        ConfirmedSend connect(EmbeddedCluster cluster) {
             String uri = "failover:(" + cluster.join("amqp://127.0.0.1:%d", ",") + ")";
             JMSContext jms = cluster.closing(new JmsConnectionFactory("guest", "guest", uri).createContext());
             return (body, reconnects) -> jms.createProducer().send(jms.createQueue(name()), body);
@@ -45,7 +46,7 @@ enum ReconnectingClient {
     },
     RABBITMQ {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+        ConfirmedSend connect(EmbeddedCluster cluster) throws Exception {
             ConnectionFactory factory = new ConnectionFactory();
             factory.setNetworkRecoveryInterval(100);
             Connection connection = factory.newConnection(Address.parseAddresses(cluster.join("127.0.0.1:%d", ",")));
@@ -69,7 +70,7 @@ enum ReconnectingClient {
     },
     RABBITMQ_AMQP10 {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) {
+        ConfirmedSend connect(EmbeddedCluster cluster) {
             var connection = cluster.closing(new AmqpEnvironmentBuilder().build())
                     .connectionBuilder()
                     .uris(cluster.join("amqp://guest:guest@127.0.0.1:%d/%%2f", ",").split(",", -1))
@@ -92,7 +93,7 @@ enum ReconnectingClient {
     },
     PROTONJ2 {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+        ConfirmedSend connect(EmbeddedCluster cluster) throws Exception {
             Semaphore recovered = new Semaphore(0);
             ConnectionOptions options = new ConnectionOptions().user("guest").password("guest").reconnectEnabled(true);
             options.reconnectedHandler((connection, event) -> recovered.release());
@@ -108,7 +109,7 @@ enum ReconnectingClient {
     },
     OPENWIRE {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+        ConfirmedSend connect(EmbeddedCluster cluster) throws Exception {
             String uri = "failover:(" + cluster.join("tcp://127.0.0.1:%d", ",") + ")?randomize=false";
             var connection = cluster.closing(new ActiveMQConnectionFactory(uri).createConnection("guest", "guest"));
             var session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -118,7 +119,7 @@ enum ReconnectingClient {
     },
     CORE {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+        ConfirmedSend connect(EmbeddedCluster cluster) throws Exception {
             var factory = cluster.closing(new ActiveMQJMSConnectionFactory("(" + cluster.join("tcp://127.0.0.1:%d", ",")
                     + ")?failoverAttempts=-1&useTopologyForLoadBalancing=false&retryInterval=100"));
             // The client's round robin starts at a random node.
@@ -140,7 +141,7 @@ enum ReconnectingClient {
     },
     QPID_JMS_0X {
         @Override
-        ConfirmedSend connect(InteropCluster cluster) throws Exception {
+        ConfirmedSend connect(EmbeddedCluster cluster) throws Exception {
             var connection = QpidClient.openUrl("amqp://guest:guest@/?sync_publish='all'"
                     + "&failover='roundrobin?cyclecount='20''&brokerlist='"
                     + cluster.join("tcp://127.0.0.1:%d", ";") + "'");
@@ -161,5 +162,5 @@ enum ReconnectingClient {
         void send(String body, int reconnects) throws Exception;
     }
 
-    abstract ConfirmedSend connect(InteropCluster cluster) throws Exception;
+    abstract ConfirmedSend connect(EmbeddedCluster cluster) throws Exception;
 }

@@ -1,7 +1,8 @@
 package io.sluicemq.interop.contract;
 
-import io.sluicemq.clients.ClientClassLoader;
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.ClientClassLoader;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import org.apache.activemq.ActiveMQConnectionFactory;

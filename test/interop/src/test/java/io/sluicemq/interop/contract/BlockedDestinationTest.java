@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.lab.WhyCommand;
 import io.sluicemq.server.SluiceMQ;

@@ -1,7 +1,8 @@
 package io.sluicemq.interop.contract;
 
 import com.rabbitmq.client.Channel;
-import io.sluicemq.interop.shard.ShardedBrokers;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.AddressOptionsYaml;
@@ -47,7 +48,8 @@ final class ContractBroker implements AutoCloseable {
     private SluiceMQ server;
     private Channel admin;
 
-    /** Null for a single broker. */
+    /** One of these two is null. */
+    private EmbeddedBroker single;
     private ShardedBrokers shards;
 
     ContractBroker() {
@@ -68,15 +70,17 @@ final class ContractBroker implements AutoCloseable {
 
     private void start() throws IOException, TimeoutException {
         Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
-        server = shards != null
-                ? shards.broker(SHARDS[0])
-                : SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        single = shards == null ? EmbeddedBroker.start(directory.resolve("data"), each -> each.config(file)) : null;
+        server = shards == null ? single.server() : shards.broker(SHARDS[0]);
         admin = RabbitMqContractDriver.open(port(), USER, PASSWORD).createChannel();
     }
 
     private void stop() {
         admin.getConnection().abort();
         server.close();
+        if (single != null) {
+            single.close();
+        }
     }
 
     void restart() throws IOException, TimeoutException {
@@ -119,12 +123,8 @@ final class ContractBroker implements AutoCloseable {
     @Override
     public void close() throws IOException {
         stop();
-        try {
-            if (shards != null) {
-                shards.close();
-            }
-        } catch (Exception e) {
-            throw new IOException(e);
+        if (shards != null) {
+            shards.close();
         }
         FileTrees.delete(directory);
     }

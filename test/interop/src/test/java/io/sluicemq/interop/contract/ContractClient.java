@@ -1,5 +1,6 @@
 package io.sluicemq.interop.contract;
 
+import io.sluicemq.harness.CoreClient;
 import java.util.stream.Stream;
 
 /** The clients under test, which are the columns of the support table. */

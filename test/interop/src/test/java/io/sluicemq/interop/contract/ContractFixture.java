@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
-import io.sluicemq.campaign.BrokerResourceCounts;
+import io.sluicemq.harness.BrokerResourceCounts;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.server.AddressOptions;

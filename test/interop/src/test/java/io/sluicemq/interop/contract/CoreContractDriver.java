@@ -2,6 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.harness.CoreClient;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.contract;
 
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;

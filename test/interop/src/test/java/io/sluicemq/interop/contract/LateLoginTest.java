@@ -1,6 +1,7 @@
 package io.sluicemq.interop.contract;
 
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.LimitConfigKeys;

@@ -2,7 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.Connection;

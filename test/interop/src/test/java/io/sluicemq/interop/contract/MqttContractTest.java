@@ -3,7 +3,7 @@ package io.sluicemq.interop.contract;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;

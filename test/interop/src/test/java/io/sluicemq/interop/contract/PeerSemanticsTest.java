@@ -7,7 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.qpid.QpidClient;

@@ -2,7 +2,7 @@ package io.sluicemq.interop.contract;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.ContractDestination.Kind;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import java.io.IOException;

@@ -1,6 +1,7 @@
 package io.sluicemq.interop.contract;
 
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.XAConnection;
 import java.util.Map;

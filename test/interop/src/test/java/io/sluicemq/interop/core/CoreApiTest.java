@@ -1,13 +1,13 @@
 package io.sluicemq.interop.core;
 
-import static io.sluicemq.interop.contract.CoreClient.call;
+import static io.sluicemq.harness.CoreClient.call;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.harness.CoreClient;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
 import java.time.Duration;

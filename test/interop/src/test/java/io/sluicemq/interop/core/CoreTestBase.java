@@ -3,7 +3,8 @@ package io.sluicemq.interop.core;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -32,22 +33,17 @@ abstract class CoreTestBase {
 
     SluiceMQ server;
 
-    private String settings = "";
+    private EmbeddedBroker broker;
 
     void start(String yaml) throws IOException {
-        settings = yaml;
-        listen(0);
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "storage: {segment-size: 4MiB}\n" + yaml);
+        broker = EmbeddedBroker.start(directory.resolve("data"), builder -> builder.config(file));
+        server = broker.server();
     }
 
-    private void listen(int port) throws IOException {
-        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "storage: {segment-size: 4MiB}\n" + settings);
-        server = SluiceMQ.builder().config(file).port(port).data(directory.resolve("data")).start();
-    }
-
-    void restart() throws IOException {
-        int port = server.amqpPort();
-        server.close();
-        listen(port);
+    void restart() {
+        broker.restart();
+        server = broker.server();
     }
 
     /** The connection must have no consumers. */
@@ -61,7 +57,7 @@ abstract class CoreTestBase {
 
     @AfterEach
     void stop() throws Exception {
-        try (SluiceMQ stopped = server) {
+        try (EmbeddedBroker stopped = broker) {
             stopped.addressSettings(List.of());
             for (AutoCloseable resource : resources.reversed()) {
                 resource.close();

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.api.admin.AddressView;
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.harness.CoreClient;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;

@@ -12,7 +12,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.impl.Method;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.BackgroundPublisher.Mode;

@@ -9,9 +9,9 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.session.WaitReason;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.StompClient;
-import io.sluicemq.interop.cluster.InteropCluster;
+import io.sluicemq.harness.EmbeddedCluster;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.lab.WhyCommand;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.StorageConfigKeys;
@@ -155,8 +155,8 @@ class WaitReasonTest {
     }
 
     private void publishToHungLeader() throws Exception {
-        InteropCluster cluster = new InteropCluster(directory, "a", "b", "c");
-        resources.push(cluster::stop);
+        EmbeddedCluster cluster = new EmbeddedCluster(directory, "a", "b", "c");
+        resources.push(cluster::close);
         cluster.startAll();
         use(cluster.node("a"));
         fault().stallDisk();

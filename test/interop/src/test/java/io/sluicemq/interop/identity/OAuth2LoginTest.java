@@ -25,7 +25,7 @@ import com.rabbitmq.client.amqp.impl.AmqpEnvironmentBuilder;
 import com.rabbitmq.client.impl.AMQConnection;
 import com.rabbitmq.client.impl.AMQImpl;
 import com.rabbitmq.client.impl.LongStringHelper;
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.testkit.LogCapture;
 import jakarta.jms.JMSException;
 import jakarta.jms.Session;

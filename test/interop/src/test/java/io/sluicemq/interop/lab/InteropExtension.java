@@ -1,6 +1,6 @@
 package io.sluicemq.interop.lab;
 
-import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.harness.BrokerUnderTest;
 import org.junit.jupiter.api.extension.AfterEachCallback;
 import org.junit.jupiter.api.extension.ConditionEvaluationResult;
 import org.junit.jupiter.api.extension.ExecutionCondition;

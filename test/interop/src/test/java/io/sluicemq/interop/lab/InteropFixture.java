@@ -16,11 +16,12 @@ import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
-import io.sluicemq.campaign.BrokerResourceCounts;
-import io.sluicemq.campaign.BrokerUnderTest;
-import io.sluicemq.campaign.BrokerWarningLog;
-import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.BrokerResourceCounts;
+import io.sluicemq.harness.BrokerUnderTest;
+import io.sluicemq.harness.BrokerWarningLog;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.RawAmqp091Client;
+import io.sluicemq.harness.RealClients;
 import io.sluicemq.server.AddressOptions;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -45,6 +46,7 @@ import java.util.function.Consumer;
  */
 public final class InteropFixture {
 
+    private static final int READ_TIMEOUT_MILLIS = 5_000;
     private static final AtomicInteger NAMES = new AtomicInteger();
     private static final String RUN = Long.toString(System.nanoTime() & 0xfffffff, 36);
 
@@ -85,14 +87,7 @@ public final class InteropFixture {
     }
 
     private static ConnectionFactory factory(BrokerUnderTest broker) {
-        ConnectionFactory factory = new ConnectionFactory();
-        factory.setHost(broker.host());
-        factory.setPort(broker.port());
-        factory.setUsername(broker.user());
-        factory.setPassword(broker.password());
-        factory.setVirtualHost(broker.virtualHost());
-        factory.setAutomaticRecoveryEnabled(false);
-        factory.setTopologyRecoveryEnabled(false);
+        ConnectionFactory factory = RealClients.rabbitMq(broker);
         factory.setConnectionTimeout(5_000);
         factory.setHandshakeTimeout(5_000);
         factory.setShutdownTimeout(5_000);
@@ -152,17 +147,17 @@ public final class InteropFixture {
 
     /** A frame-level client that is not connected to the virtual host yet. */
     public RawAmqp091Client dial() throws IOException {
-        return closing(RawAmqp091Client.dial(broker));
+        return closing(RawAmqp091Client.dial(broker).readTimeout(READ_TIMEOUT_MILLIS));
     }
 
     /** A frame-level client in the virtual host. */
     public RawAmqp091Client raw() throws IOException {
-        return closing(RawAmqp091Client.open(broker));
+        return closing(RawAmqp091Client.open(broker).readTimeout(READ_TIMEOUT_MILLIS));
     }
 
     /** A frame-level client in the virtual host, with limits of its own. */
     public RawAmqp091Client raw(int channelMax, int frameMax) throws IOException {
-        return closing(RawAmqp091Client.open(broker, channelMax, frameMax));
+        return closing(RawAmqp091Client.open(broker, channelMax, frameMax).readTimeout(READ_TIMEOUT_MILLIS));
     }
 
     /** Registers a resource to close after the test. */

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.importer.ConfigImporter;
-import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.MessageConsumer;

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
-import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.JmsLibrary;
+import io.sluicemq.harness.RealClients;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.StorageConfigKeys;
 import jakarta.jms.Session;
@@ -23,7 +25,6 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.IntStream;
-import org.apache.qpid.jms.JmsConnectionFactory;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
@@ -90,23 +91,21 @@ abstract class LinkedBrokers {
 
         final SluiceMQ broker;
         final Channel channel;
+        private final EmbeddedBroker handle;
         private final Path file;
 
         private Node(String name, String yaml) throws Exception {
             file = Files.writeString(directory.resolve(name + ".yaml"), yaml);
-            broker = closing(SluiceMQ.builder().config(file).port(0).ioThreads(2).data(directory.resolve(name))
-                    .storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20).start());
-            ConnectionFactory factory = new ConnectionFactory();
-            factory.setHost("127.0.0.1");
-            factory.setPort(port());
-            factory.setAutomaticRecoveryEnabled(false);
-            channel = factory.newConnection().createChannel();
+            handle = closing(EmbeddedBroker.start(directory.resolve(name),
+                    builder -> builder.config(file).ioThreads(2).storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)));
+            broker = handle.server();
+            channel = RealClients.rabbitMq(handle).newConnection().createChannel();
             resources.push(channel.getConnection()::abort);
             channel.confirmSelect();
         }
 
         int port() {
-            return broker.amqpPort();
+            return handle.port();
         }
 
         void reload(String yaml) throws Exception {
@@ -147,10 +146,7 @@ abstract class LinkedBrokers {
         }
 
         Session jms() throws Exception {
-            var connection =
-                    closing(new JmsConnectionFactory("guest", "guest", "amqp://127.0.0.1:" + port())
-                            .createConnection());
-            connection.start();
+            var connection = closing(JmsLibrary.AMQP10.connect(port(), false));
             return connection.createSession(Session.AUTO_ACKNOWLEDGE);
         }
 

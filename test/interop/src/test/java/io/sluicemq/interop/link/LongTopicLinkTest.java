@@ -2,7 +2,7 @@ package io.sluicemq.interop.link;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import java.io.IOException;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;

@@ -1,15 +1,15 @@
 package io.sluicemq.interop.mqtt;
 
-import static io.sluicemq.clients.RawMqttClient.CONNACK;
-import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.CONNACK;
+import static io.sluicemq.harness.RawMqttClient.KEEP_SESSION;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
-import io.sluicemq.clients.RawMqttClient.Will;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
+import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.SluiceMQ;
 import java.io.EOFException;

@@ -1,8 +1,8 @@
 package io.sluicemq.interop.mqtt;
 
-import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
-import static io.sluicemq.clients.RawMqttClient.PUBREC;
+import static io.sluicemq.harness.RawMqttClient.KEEP_SESSION;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.PUBREC;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -10,8 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Will;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.StorageConfigKeys;
 import java.io.IOException;

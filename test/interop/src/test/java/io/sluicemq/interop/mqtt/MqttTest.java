@@ -1,21 +1,21 @@
 package io.sluicemq.interop.mqtt;
 
-import static io.sluicemq.clients.RawMqttClient.CONNACK;
-import static io.sluicemq.clients.RawMqttClient.DISCONNECT;
-import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
-import static io.sluicemq.clients.RawMqttClient.PUBCOMP;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
-import static io.sluicemq.clients.RawMqttClient.PUBREC;
-import static io.sluicemq.clients.RawMqttClient.PUBREL;
+import static io.sluicemq.harness.RawMqttClient.CONNACK;
+import static io.sluicemq.harness.RawMqttClient.DISCONNECT;
+import static io.sluicemq.harness.RawMqttClient.KEEP_SESSION;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBCOMP;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.PUBREC;
+import static io.sluicemq.harness.RawMqttClient.PUBREL;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
-import io.sluicemq.clients.RawMqttClient.Will;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
+import io.sluicemq.harness.RawMqttClient.Will;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;

@@ -3,8 +3,8 @@ package io.sluicemq.interop.openwire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.clients.ClientClassLoader;
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.ClientClassLoader;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import jakarta.jms.Connection;
 import jakarta.jms.Destination;

@@ -3,7 +3,7 @@ package io.sluicemq.interop.openwire;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.campaign.BrokerWarningLog;
+import io.sluicemq.harness.BrokerWarningLog;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;

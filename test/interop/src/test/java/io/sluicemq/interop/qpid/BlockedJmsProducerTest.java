@@ -3,7 +3,7 @@ package io.sluicemq.interop.qpid;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;

@@ -7,7 +7,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Method;
 import com.rabbitmq.client.impl.Frame;
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;

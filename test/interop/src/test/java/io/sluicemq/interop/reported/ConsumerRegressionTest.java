@@ -12,7 +12,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropExtension;

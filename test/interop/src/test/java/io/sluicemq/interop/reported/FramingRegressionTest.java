@@ -9,7 +9,7 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.impl.Frame;
-import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;

@@ -3,8 +3,8 @@ package io.sluicemq.interop.security;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.RawMqttClient;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;

@@ -1,11 +1,12 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.clients.StompClient;
-import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.harness.CoreClient;
+import io.sluicemq.harness.ShardedBrokers;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.contract.LoginCheck;
 import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.Connection;

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -8,7 +8,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import io.sluicemq.shard.catalog.LocalShard;
 import java.io.PrintWriter;

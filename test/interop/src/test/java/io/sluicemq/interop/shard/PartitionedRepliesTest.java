@@ -1,9 +1,10 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.testkit.TcpProxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

@@ -1,11 +1,12 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.cli.admin.ReplayCommand;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.cli.admin.TraceCommand;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.shard.ShardOperator.Result;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;

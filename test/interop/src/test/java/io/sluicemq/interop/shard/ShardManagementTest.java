@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
@@ -12,6 +12,7 @@ import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.MessageOperationCommand;
 import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.identity.ConsoleBrowser;
 import io.sluicemq.interop.shard.ShardOperator.Result;
 import java.net.URLEncoder;

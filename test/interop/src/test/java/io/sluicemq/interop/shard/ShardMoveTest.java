@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,6 +9,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.cli.admin.ShardCommand;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.shard.ShardOperator.Result;
 import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.harness.ShardedBrokers;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.URI;

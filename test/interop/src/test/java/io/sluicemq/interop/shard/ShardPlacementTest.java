@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -10,6 +10,7 @@ import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;
 import io.sluicemq.cli.admin.MessageOperationCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
+import io.sluicemq.harness.ShardedBrokers;
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;

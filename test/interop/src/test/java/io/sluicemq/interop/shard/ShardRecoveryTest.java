@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,6 +9,7 @@ import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import io.sluicemq.shard.catalog.LocalShard;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -15,6 +15,7 @@ import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.URI;

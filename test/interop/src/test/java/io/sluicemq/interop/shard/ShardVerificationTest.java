@@ -1,10 +1,11 @@
 package io.sluicemq.interop.shard;
 
-import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static io.sluicemq.harness.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.harness.ShardedBrokers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

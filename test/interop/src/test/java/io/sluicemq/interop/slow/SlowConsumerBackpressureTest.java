@@ -7,8 +7,8 @@ import com.rabbitmq.client.Delivery;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.hostile.Amqp10HostileClient;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.interop.amqp10.QpidJmsClient;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.InteropFixture;
@@ -93,12 +93,12 @@ class SlowConsumerBackpressureTest {
     }
 
     private static byte[] message(long id) {
-        return Amqp10TestFrames.frame(0, Amqp10HostileClient.transfer(0, id),
+        return Amqp10TestFrames.frame(0, RawAmqp10Client.transfer(0, id),
                 Amqp10TestFrames.encode(new Data(Long.toString(id).getBytes())));
     }
 
     /** Reads up to a flow frame and returns its credit. */
-    private static long awaitCredit(Amqp10HostileClient peer, boolean some) throws Exception {
+    private static long awaitCredit(RawAmqp10Client peer, boolean some) throws Exception {
         Flow flow;
         do {
             flow = peer.skipTo(Flow.class);
@@ -111,8 +111,8 @@ class SlowConsumerBackpressureTest {
     @Spec({"1.0 §2.6.7", "RabbitMQ publisher confirms"})
     void shouldRevokeCreditAndParkMessagesInFlight() throws Exception {
         String queue = slowQueue();
-        Amqp10HostileClient peer = lab.closing(Amqp10HostileClient.open(broker.port(), 0));
-        peer.send(Amqp10TestFrames.frame(0, Amqp10HostileClient.sender(0, queue)));
+        RawAmqp10Client peer = lab.closing(RawAmqp10Client.open(broker.port(), 0));
+        peer.send(Amqp10TestFrames.frame(0, RawAmqp10Client.sender(0, queue)));
         peer.skipTo(Attach.class);
         assertThat(awaitCredit(peer, true)).isGreaterThan(2 * THRESHOLD);
         Channel publisher = lab.connect().createChannel();

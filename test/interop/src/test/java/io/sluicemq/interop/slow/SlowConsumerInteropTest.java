@@ -14,7 +14,7 @@ import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.SlowConsumerOptions;
 import java.nio.charset.StandardCharsets;

@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.interop.slow.TestTopicSubscriber.Mode;

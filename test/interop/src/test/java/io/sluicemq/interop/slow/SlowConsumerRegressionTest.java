@@ -12,9 +12,9 @@ import com.rabbitmq.client.Method;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
-import io.sluicemq.campaign.RawAmqp091Client;
-import io.sluicemq.hostile.Amqp10HostileClient;
+import io.sluicemq.harness.EmbeddedBroker;
+import io.sluicemq.harness.RawAmqp091Client;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.interop.lab.AmqpCloseReason;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DeliveryRecorder;
@@ -155,11 +155,11 @@ class SlowConsumerRegressionTest {
     void shouldDetectPresettledReceiverOnlyWhenSocketIsFull() throws Exception {
         String queue = lab.queue();
         rule(AddressOptions.match(queue).slowConsumer(rate(SlowConsumerPolicy.DELETE)));
-        Amqp10HostileClient peer = lab.closing(Amqp10HostileClient.open(broker.port(), 32 << 10));
+        RawAmqp10Client peer = lab.closing(RawAmqp10Client.open(broker.port(), 32 << 10));
         peer.send(
                 Amqp10TestFrames.frame(0,
-                        Amqp10HostileClient.receiver(0, queue).setSenderSettleMode(SenderSettleMode.SETTLED)),
-                Amqp10TestFrames.frame(0, Amqp10HostileClient.credit(0, 1_000_000)));
+                        RawAmqp10Client.receiver(0, queue).setSenderSettleMode(SenderSettleMode.SETTLED)),
+                Amqp10TestFrames.frame(0, RawAmqp10Client.credit(0, 1_000_000)));
         peer.skipTo(Attach.class);
 
         for (int i = 0; i < 3; i++) {

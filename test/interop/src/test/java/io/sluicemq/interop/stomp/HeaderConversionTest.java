@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.StompClient;
 import java.math.BigDecimal;
 import java.time.Instant;
 import java.util.Date;

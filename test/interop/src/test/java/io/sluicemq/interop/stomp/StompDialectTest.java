@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.BuiltinExchangeType;
-import io.sluicemq.clients.StompClient;
-import io.sluicemq.clients.StompClient.Frame;
+import io.sluicemq.harness.StompClient;
+import io.sluicemq.harness.StompClient.Frame;
 import io.sluicemq.interop.lab.InteropFixture;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Message;

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.clients.StompClient;
-import io.sluicemq.clients.StompClient.Frame;
+import io.sluicemq.harness.StompClient;
+import io.sluicemq.harness.StompClient.Frame;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;

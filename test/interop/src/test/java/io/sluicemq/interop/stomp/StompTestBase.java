@@ -3,7 +3,7 @@ package io.sluicemq.interop.stomp;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import jakarta.jms.JMSException;

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.interop.shard.ShardedBrokers;
+import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.server.SluiceMQ;
 import java.io.DataInputStream;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.sluicemq.interop.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.sluicemq.campaign.BrokerUnderTest;
+import io.sluicemq.harness.BrokerUnderTest;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.Reader;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;

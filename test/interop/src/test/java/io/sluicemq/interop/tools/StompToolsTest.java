@@ -7,7 +7,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Connection;
 import com.sun.net.httpserver.HttpServer;
 import io.sluicemq.bench.BenchCommand;
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.StompClient;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import java.io.File;

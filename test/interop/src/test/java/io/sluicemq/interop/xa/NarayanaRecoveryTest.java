@@ -15,9 +15,9 @@ import com.arjuna.ats.internal.jta.transaction.arjunacore.TransactionManagerImpl
 import com.arjuna.ats.jta.common.jtaPropertyManager;
 import com.arjuna.ats.jta.recovery.XAResourceRecoveryHelper;
 import com.arjuna.common.internal.util.propertyservice.BeanPopulator;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.interop.contract.XaClient;
 import io.sluicemq.interop.contract.XaWorker;
-import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import jakarta.transaction.RollbackException;
 import jakarta.transaction.TransactionManager;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.cli.admin.XaCommand;
+import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.interop.contract.XaClient;
 import io.sluicemq.interop.contract.XaWorker;
-import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.server.SluiceMQ;
 import java.io.InputStream;
 import java.io.PrintWriter;

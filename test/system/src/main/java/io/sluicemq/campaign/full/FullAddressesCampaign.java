@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.full;
 
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import java.io.PrintStream;
 import java.util.Set;
 import java.util.concurrent.Callable;

@@ -2,8 +2,8 @@ package io.sluicemq.campaign.full;
 
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.full.JmsPublisher.Mode;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.server.AddressOptions;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;

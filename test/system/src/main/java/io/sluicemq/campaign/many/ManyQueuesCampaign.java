@@ -4,7 +4,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.campaign.PairedRatio;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.URI;

@@ -7,7 +7,7 @@ import static io.sluicemq.campaign.messages.DeadLetteredOrders.PER_CUSTOMER;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.BitSet;

@@ -1,7 +1,7 @@
 package io.sluicemq.campaign.noisy;
 
-import io.sluicemq.clients.JmsBody;
-import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.harness.JmsBody;
+import io.sluicemq.harness.JmsLibrary;
 import java.util.List;
 import java.util.SplittableRandom;
 

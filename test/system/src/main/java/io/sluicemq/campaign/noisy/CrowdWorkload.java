@@ -2,7 +2,7 @@ package io.sluicemq.campaign.noisy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;

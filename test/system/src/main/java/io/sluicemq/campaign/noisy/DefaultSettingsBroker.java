@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;

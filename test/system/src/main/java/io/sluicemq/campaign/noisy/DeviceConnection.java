@@ -2,7 +2,7 @@ package io.sluicemq.campaign.noisy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.sluicemq.campaign.noisy;
 
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
 
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -2,7 +2,7 @@ package io.sluicemq.campaign.noisy;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import java.io.IOException;
 import java.util.List;
 import java.util.Locale;

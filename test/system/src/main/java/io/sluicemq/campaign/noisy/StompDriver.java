@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.noisy;
 
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.StompClient;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;

@@ -3,7 +3,7 @@ package io.sluicemq.campaign.noisy;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.campaign.noisy.ProtocolDriver.ReceivedMessage;
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -1,12 +1,12 @@
 package io.sluicemq.campaign.permissions;
 
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
-import io.sluicemq.clients.RawMqttClient.Will;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
+import io.sluicemq.harness.RawMqttClient.Will;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

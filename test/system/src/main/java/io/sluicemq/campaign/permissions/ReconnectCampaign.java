@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.permissions;
 
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;

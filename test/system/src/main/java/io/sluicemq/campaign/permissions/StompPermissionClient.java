@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.permissions;
 
-import io.sluicemq.clients.StompClient;
+import io.sluicemq.harness.StompClient;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -5,7 +5,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
-import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.server.SlowConsumerOptions;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -3,7 +3,7 @@ package io.sluicemq.crash.cluster;
 import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.RotatingBacklog;
 import io.sluicemq.crash.StreamLedger;
-import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;

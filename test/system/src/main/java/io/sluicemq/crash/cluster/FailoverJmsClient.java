@@ -1,6 +1,6 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.harness.JavaxJmsAdapter;
 import io.sluicemq.testkit.ClusterHistory;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;

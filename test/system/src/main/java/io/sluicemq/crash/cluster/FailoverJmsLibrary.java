@@ -1,6 +1,6 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.clients.ClientClassLoader;
+import io.sluicemq.harness.ClientClassLoader;
 import io.sluicemq.testkit.Checkout;
 import java.lang.reflect.Array;
 import java.util.List;

@@ -1,6 +1,6 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.harness.BrokerJvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

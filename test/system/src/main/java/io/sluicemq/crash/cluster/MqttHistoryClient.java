@@ -1,11 +1,11 @@
 package io.sluicemq.crash.cluster;
 
-import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.KEEP_SESSION;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.util.ArrayList;

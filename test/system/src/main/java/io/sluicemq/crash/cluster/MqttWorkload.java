@@ -1,15 +1,15 @@
 package io.sluicemq.crash.cluster;
 
-import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
-import static io.sluicemq.clients.RawMqttClient.PUBACK;
-import static io.sluicemq.clients.RawMqttClient.PUBCOMP;
-import static io.sluicemq.clients.RawMqttClient.PUBLISH;
-import static io.sluicemq.clients.RawMqttClient.PUBREC;
-import static io.sluicemq.clients.RawMqttClient.PUBREL;
+import static io.sluicemq.harness.RawMqttClient.KEEP_SESSION;
+import static io.sluicemq.harness.RawMqttClient.PUBACK;
+import static io.sluicemq.harness.RawMqttClient.PUBCOMP;
+import static io.sluicemq.harness.RawMqttClient.PUBLISH;
+import static io.sluicemq.harness.RawMqttClient.PUBREC;
+import static io.sluicemq.harness.RawMqttClient.PUBREL;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.clients.RawMqttClient;
-import io.sluicemq.clients.RawMqttClient.Packet;
+import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient.Packet;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.sluicemq.crash.cluster;
 
-import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;

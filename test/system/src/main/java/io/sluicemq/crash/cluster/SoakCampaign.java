@@ -3,7 +3,7 @@ package io.sluicemq.crash.cluster;
 import static io.sluicemq.crash.cluster.ClusterProcesses.REMOTE;
 import static io.sluicemq.crash.cluster.ShardProcesses.FIRST_SINGLE;
 
-import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -6,7 +6,7 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.crash.DirectoryArchive;
-import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.harness.BrokerJvm;
 import io.sluicemq.testkit.Checkout;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;

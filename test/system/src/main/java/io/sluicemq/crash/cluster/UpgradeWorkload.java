@@ -10,7 +10,7 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.management.AdminSocketClient;
 import java.io.IOException;
 import java.util.ArrayList;

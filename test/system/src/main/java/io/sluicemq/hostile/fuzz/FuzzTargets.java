@@ -10,6 +10,7 @@ import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.bridge.BridgeCodecRoundTrip;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
+import io.sluicemq.harness.DeterministicBroker;
 import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
@@ -117,23 +118,23 @@ final class FuzzTargets {
     }
 
     private static boolean converse(FuzzedProtocol protocol, byte[] prefix, byte[] input) {
-        FuzzedBroker broker = new FuzzedBroker();
-        broker.connect(protocol).prepare(prefix).send(input);
+        DeterministicBroker broker = new DeterministicBroker();
+        broker.connect(protocol::create).prepare(prefix).send(input);
         boolean open = broker.counters().channels() + broker.counters().get(Counter.RESUMABLE_SESSIONS) > 0;
-        broker.disconnectAll();
+        broker.close();
         return open;
     }
 
     /** Delivers a message to a subscriber of every protocol. No message may disconnect a subscriber. */
     private static boolean convert(FuzzedProtocol publisher, byte[] content) {
-        FuzzedBroker broker = new FuzzedBroker();
-        PROTOCOLS.forEach(each -> broker.connect(each).prepare(each.login()).prepare(each.subscribe()));
-        broker.connect(publisher).prepare(publisher.login()).send(publisher.publish(content));
+        DeterministicBroker broker = new DeterministicBroker();
+        PROTOCOLS.forEach(each -> broker.connect(each::create).prepare(each.login()).prepare(each.subscribe()));
+        broker.connect(publisher::create).prepare(publisher.login()).send(publisher.publish(content));
         BrokerCounters counters = broker.counters();
         if (counters.consumers() != PROTOCOLS.size()) {
             throw new AssertionError("a subscriber was disconnected: " + counters);
         }
-        broker.disconnectAll();
+        broker.close();
         return counters.unsettledMessages() == PROTOCOLS.size();
     }
 

@@ -1,10 +1,10 @@
 package io.sluicemq.hostile.fuzz;
 
-import static io.sluicemq.hostile.Amqp10HostileClient.begin;
-import static io.sluicemq.hostile.Amqp10HostileClient.credit;
-import static io.sluicemq.hostile.Amqp10HostileClient.receiver;
-import static io.sluicemq.hostile.Amqp10HostileClient.sender;
-import static io.sluicemq.hostile.Amqp10HostileClient.transfer;
+import static io.sluicemq.harness.RawAmqp10Client.begin;
+import static io.sluicemq.harness.RawAmqp10Client.credit;
+import static io.sluicemq.harness.RawAmqp10Client.receiver;
+import static io.sluicemq.harness.RawAmqp10Client.sender;
+import static io.sluicemq.harness.RawAmqp10Client.transfer;
 import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.encode;
 import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.frame;
 import static io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.join;

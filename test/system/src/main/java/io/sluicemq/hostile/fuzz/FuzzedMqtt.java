@@ -1,9 +1,9 @@
 package io.sluicemq.hostile.fuzz;
 
-import static io.sluicemq.clients.RawMqttClient.encode;
+import static io.sluicemq.harness.RawMqttClient.encode;
 
 import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.mqtt.MqttOptions;
 import io.sluicemq.protocol.mqtt.MqttProvider;

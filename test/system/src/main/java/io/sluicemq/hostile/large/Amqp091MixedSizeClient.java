@@ -1,6 +1,6 @@
 package io.sluicemq.hostile.large;
 
-import io.sluicemq.hostile.Amqp091HostileClient;
+import io.sluicemq.harness.RawAmqp091Client;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.io.IOException;
@@ -19,14 +19,14 @@ final class Amqp091MixedSizeClient implements MixedSizeClient {
     private static final int HEADER = 2;
     private static final int BODY = 3;
 
-    private final Amqp091HostileClient peer;
+    private final RawAmqp091Client peer;
     private final Object writeLock = new Object();
     private final ReceivedFrameQueue<RawFrame> large = new ReceivedFrameQueue<>();
     private LongConsumer arrived;
     private long smallTag;
 
     Amqp091MixedSizeClient(int port) throws IOException {
-        peer = Amqp091HostileClient.open(port);
+        peer = RawAmqp091Client.open(port);
     }
 
     private void send(byte[]... frames) throws IOException {
@@ -56,7 +56,7 @@ final class Amqp091MixedSizeClient implements MixedSizeClient {
     public void begin() {
         Thread.ofPlatform().daemon().name("reader").start(() -> {
             try {
-                for (RawFrame frame = peer.read(); frame != null; frame = peer.read()) {
+                for (RawFrame frame = peer.readRaw(); frame != null; frame = peer.readRaw()) {
                     handle(frame);
                 }
             } catch (IOException e) {

@@ -1,6 +1,6 @@
 package io.sluicemq.hostile.large;
 
-import io.sluicemq.hostile.Amqp10HostileClient;
+import io.sluicemq.harness.RawAmqp10Client;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
 import java.io.IOException;
@@ -36,7 +36,7 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
     private static final int CREDIT = 1_000_000_000;
     private static final int TIMEOUT_SECONDS = 60;
 
-    private final Amqp10HostileClient peer;
+    private final RawAmqp10Client peer;
     private final Object writeLock = new Object();
     private final ReceivedFrameQueue<Frame> large = new ReceivedFrameQueue<>();
     private final Semaphore credit = new Semaphore(0);
@@ -53,7 +53,7 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
     private long largeReceived;
 
     Amqp10MixedSizeClient(int port) throws IOException {
-        peer = Amqp10HostileClient.open(port, 0);
+        peer = RawAmqp10Client.open(port, 0);
     }
 
     private void send(byte[]... frames) throws IOException {
@@ -75,20 +75,20 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
     @Override
     public void openSmall(LongConsumer listener) throws IOException {
         arrived = listener;
-        send(Amqp10TestFrames.frame(SMALL, Amqp10HostileClient.sender(SMALL_SENDER, "small")));
+        send(Amqp10TestFrames.frame(SMALL, RawAmqp10Client.sender(SMALL_SENDER, "small")));
         smallHandle = ((Attach) handleUpTo(Attach.class).performative()).getHandle();
-        send(Amqp10TestFrames.frame(SMALL, Amqp10HostileClient.receiver(SMALL_RECEIVER, "small")));
+        send(Amqp10TestFrames.frame(SMALL, RawAmqp10Client.receiver(SMALL_RECEIVER, "small")));
         handleUpTo(Attach.class);
-        send(Amqp10TestFrames.frame(SMALL, Amqp10HostileClient.credit(SMALL_RECEIVER, CREDIT)));
+        send(Amqp10TestFrames.frame(SMALL, RawAmqp10Client.credit(SMALL_RECEIVER, CREDIT)));
     }
 
     @Override
     public void openLarge() throws IOException {
-        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.begin()));
+        send(Amqp10TestFrames.frame(LARGE, RawAmqp10Client.begin()));
         largeChannel = handleUpTo(Begin.class).channel();
-        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.sender(LARGE_SENDER, "large")));
+        send(Amqp10TestFrames.frame(LARGE, RawAmqp10Client.sender(LARGE_SENDER, "large")));
         handleUpTo(Attach.class);
-        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.receiver(LARGE_RECEIVER, "large")));
+        send(Amqp10TestFrames.frame(LARGE, RawAmqp10Client.receiver(LARGE_RECEIVER, "large")));
         handleUpTo(Attach.class);
     }
 
@@ -150,7 +150,7 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
         }
         byte[] body = ByteBuffer.allocate(SMALL_BYTES).putLong(SMALL_BYTES - Long.BYTES, number).array();
         send(Amqp10TestFrames.frame(
-                SMALL, Amqp10HostileClient.transfer(SMALL_SENDER, smallSent++).setSettled(true),
+                SMALL, RawAmqp10Client.transfer(SMALL_SENDER, smallSent++).setSettled(true),
                 Amqp10TestFrames.encode(new Data(body))));
     }
 
@@ -159,7 +159,7 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
         byte[] head = Amqp10TestFrames.join(
                 Amqp10TestFrames.encode(new Header().setDurable(durable)),
                 ByteBuffer.allocate(8).putInt(0x005375B0).putInt(bytes).array());
-        send(Amqp10TestFrames.frame(LARGE, Amqp10HostileClient.transfer(LARGE_SENDER, largeSent++).setMore(true),
+        send(Amqp10TestFrames.frame(LARGE, RawAmqp10Client.transfer(LARGE_SENDER, largeSent++).setMore(true),
                 head));
         byte[] part = new byte[PART_BYTES];
         byte[] frame = Amqp10TestFrames.frame(LARGE, new Transfer().setHandle(LARGE_SENDER).setMore(true), part);
@@ -186,7 +186,7 @@ final class Amqp10MixedSizeClient implements MixedSizeClient {
     @Override
     public void receiveLarge(int bytes) throws IOException, InterruptedException {
         send(Amqp10TestFrames.frame(LARGE,
-                Amqp10HostileClient.credit(LARGE_RECEIVER, 1).setDeliveryCount(largeReceived++)));
+                RawAmqp10Client.credit(LARGE_RECEIVER, 1).setDeliveryCount(largeReceived++)));
         long arrivedBytes = 0;
         long id = -1;
         boolean more = true;

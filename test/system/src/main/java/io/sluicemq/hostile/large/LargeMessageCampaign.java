@@ -1,7 +1,7 @@
 package io.sluicemq.hostile.large;
 
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.hostile.large.MixedSizeClient.Protocol;
-import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatException;
 import static org.awaitility.Awaitility.await;
 
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.hostile.large.GeneratedBody.Checksum;
-import io.sluicemq.process.BrokerProcess;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;

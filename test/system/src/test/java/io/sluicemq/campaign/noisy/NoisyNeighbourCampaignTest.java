@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.campaign.noisy.ProtocolDriver.SessionMode;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import java.time.Duration;
 import java.util.List;

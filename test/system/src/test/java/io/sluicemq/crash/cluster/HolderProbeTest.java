@@ -2,7 +2,7 @@ package io.sluicemq.crash.cluster;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.process.BrokerJvm;
+import io.sluicemq.harness.BrokerJvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

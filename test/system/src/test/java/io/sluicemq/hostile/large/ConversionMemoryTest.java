@@ -3,8 +3,8 @@ package io.sluicemq.hostile.large;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.clients.JmsLibrary;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.testkit.ChildJvm;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;

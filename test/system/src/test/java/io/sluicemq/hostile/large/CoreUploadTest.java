@@ -2,8 +2,8 @@ package io.sluicemq.hostile.large;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.harness.BrokerProcess;
 import io.sluicemq.hostile.large.GeneratedBody.Checksum;
-import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.testkit.ChildJvm;
 import java.time.Duration;
 import java.util.ArrayList;

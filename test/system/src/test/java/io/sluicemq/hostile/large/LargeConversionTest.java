@@ -9,9 +9,9 @@ import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
-import io.sluicemq.clients.JmsBody;
-import io.sluicemq.clients.JmsLibrary;
-import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.harness.BrokerProcess;
+import io.sluicemq.harness.JmsBody;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.testkit.ChildJvm;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;

@@ -8,7 +8,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.cli.admin.RouteCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
-import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;

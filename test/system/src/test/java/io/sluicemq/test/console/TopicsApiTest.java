@@ -3,7 +3,7 @@ package io.sluicemq.test.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;
 import jakarta.jms.MessageProducer;

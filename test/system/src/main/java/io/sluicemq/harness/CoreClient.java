@@ -1,7 +1,5 @@
-package io.sluicemq.interop.contract;
+package io.sluicemq.harness;
 
-import io.sluicemq.clients.ClientClassLoader;
-import io.sluicemq.clients.JavaxJmsAdapter;
 import jakarta.jms.Connection;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.InvocationTargetException;

@@ -1,10 +1,12 @@
-package io.sluicemq.campaign;
+package io.sluicemq.harness;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.impl.AMQImpl;
 import com.rabbitmq.client.impl.Frame;
 import com.rabbitmq.client.impl.LongStringHelper;
 import com.rabbitmq.client.impl.Method;
+import io.sluicemq.protocol.amqp091.codec.RawFrame;
+import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -12,13 +14,11 @@ import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Map;
 
 /**
@@ -29,8 +29,6 @@ public final class RawAmqp091Client implements AutoCloseable {
 
     /** The protocol header of AMQP 0-9-1 (specification 4.2.2). */
     public static final byte[] HEADER = {'A', 'M', 'Q', 'P', 0, 0, 9, 1};
-
-    private static final int READ_TIMEOUT_MILLIS = 5_000;
 
     private final Socket socket;
     private final DataInputStream in;
@@ -49,14 +47,7 @@ public final class RawAmqp091Client implements AutoCloseable {
 
     /** Connects the socket with the given receive buffer size (0 for the system default) and sends nothing. */
     public static RawAmqp091Client dial(BrokerUnderTest broker, int receiveBufferBytes) throws IOException {
-        Socket socket = new Socket();
-        if (receiveBufferBytes > 0) {
-            socket.setReceiveBufferSize(receiveBufferBytes);
-        }
-        socket.setTcpNoDelay(true);
-        socket.setSoTimeout(READ_TIMEOUT_MILLIS);
-        socket.connect(new InetSocketAddress(broker.host(), broker.port()), READ_TIMEOUT_MILLIS);
-        return new RawAmqp091Client(socket);
+        return new RawAmqp091Client(broker.dial(receiveBufferBytes));
     }
 
     /** Connects and opens the broker's virtual host with the limits that the broker offers and no heartbeats. */
@@ -102,8 +93,9 @@ public final class RawAmqp091Client implements AutoCloseable {
         expect(channel, AMQP.Channel.OpenOk.class);
     }
 
-    public void send(byte[] bytes) throws IOException {
-        out.write(bytes);
+    /** Sends the parts in one write, blocking while the broker does not read. */
+    public void send(byte[]... parts) throws IOException {
+        out.write(parts.length == 1 ? parts[0] : join(parts));
         out.flush();
     }
 
@@ -227,8 +219,9 @@ public final class RawAmqp091Client implements AutoCloseable {
         }
     }
 
-    public void readTimeout(int millis) throws IOException {
+    public RawAmqp091Client readTimeout(int millis) throws IOException {
         socket.setSoTimeout(millis);
+        return this;
     }
 
     /** Resets the TCP connection, like a killed process. */
@@ -245,13 +238,122 @@ public final class RawAmqp091Client implements AutoCloseable {
 
     /** Joins frames for one write. */
     public static byte[] join(byte[]... parts) {
-        int length = Arrays.stream(parts).mapToInt(part -> part.length).sum();
-        byte[] all = new byte[length];
-        int at = 0;
-        for (byte[] part : parts) {
-            System.arraycopy(part, 0, all, at, part.length);
-            at += part.length;
+        return RawFrames.join(parts);
+    }
+
+    // ---- frames as bytes, which RawFrames builds
+
+    public static RawAmqp091Client dial(int port) throws IOException {
+        return dial(port, 0);
+    }
+
+    public static RawAmqp091Client dial(int port, int receiveBufferBytes) throws IOException {
+        return dial(BrokerUnderTest.at(port), receiveBufferBytes);
+    }
+
+    /** Connects, logs in as guest and opens the virtual host {@code /} with the broker's limits and no heartbeats. */
+    public static RawAmqp091Client open(int port) throws IOException {
+        return open(port, 0, 2047, 131_072, 0);
+    }
+
+    /** Like {@link #open(int)}, with custom limits. */
+    public static RawAmqp091Client open(int port, int receiveBufferBytes, int channelMax, int frameMax,
+            int heartbeat)
+            throws IOException {
+        RawAmqp091Client peer = dial(port, receiveBufferBytes);
+        peer.send(RawFrames.protocolHeader());
+        peer.expect(0, 10, 10);
+        peer.send(RawFrames.startOkPlain("guest", "guest"));
+        peer.expect(0, 10, 30);
+        peer.send(RawFrames.tuneOk(channelMax, frameMax, heartbeat), RawFrames.connectionOpen("/"));
+        peer.expect(0, 10, 41);
+        return peer;
+    }
+
+    /** As {@link #open(int)}, and opens channel 1. */
+    public static RawAmqp091Client withChannel(int port) throws IOException {
+        return open(port).channel(1);
+    }
+
+    /** Opens a channel and waits for open-ok. */
+    public RawAmqp091Client channel(int number) throws IOException {
+        send(RawFrames.channelOpen(number));
+        expect(number, 20, 11);
+        return this;
+    }
+
+    /** Declares a transient, non-exclusive queue without arguments. */
+    public RawAmqp091Client queue(int channel, String name) throws IOException {
+        send(RawFrames.queueDeclare(channel, name, none -> {}, false, false, false, false, false));
+        expect(channel, 50, 11);
+        return this;
+    }
+
+    /** Reads the next frame; returns null on end of stream or reset. */
+    public RawFrame readRaw() throws IOException {
+        try {
+            return RawFrame.read(in);
+        } catch (EOFException | SocketException e) {
+            return null;
         }
-        return all;
+    }
+
+    /** Asserts that the next frame other than a heartbeat is this method on this channel. */
+    public RawFrame expect(int channel, int classId, int methodId) throws IOException {
+        RawFrame frame = readRaw();
+        while (frame != null && frame.type() == 8) {
+            frame = readRaw();
+        }
+        if (frame == null || frame.channel() != channel || !frame.isMethod(classId, methodId)) {
+            throw new AssertionError(
+                    "expected method " + classId + "." + methodId + " on channel " + channel + ", read " + frame);
+        }
+        return frame;
+    }
+
+    /** Skips frames until this method arrives on this channel. */
+    public RawFrame skipTo(int channel, int classId, int methodId) throws IOException {
+        RawFrame frame = readRaw();
+        while (frame != null && !(frame.channel() == channel && frame.isMethod(classId, methodId))) {
+            frame = readRaw();
+        }
+        if (frame == null) {
+            throw new AssertionError("the stream ended before method " + classId + "." + methodId);
+        }
+        return frame;
+    }
+
+    /** Skips to connection.close and returns its reply code, or 0 if the stream ends first. */
+    public int connectionCloseCode() throws IOException {
+        for (RawFrame frame = readRaw(); frame != null; frame = readRaw()) {
+            if (frame.isMethod(10, 50)) {
+                return frame.closeCode();
+            }
+        }
+        return 0;
+    }
+
+    /** Skips to channel.close and returns its reply code. */
+    public int channelCloseCode(int channel) throws IOException {
+        return skipTo(channel, 20, 40).closeCode();
+    }
+
+    /** Declares the queue passively and returns how many messages are ready in it. */
+    public long depth(int channel, String queue) throws IOException {
+        send(RawFrames.queueDeclare(channel, queue, none -> {}, true));
+        ByteBuffer response = skipTo(channel, 50, 11).arguments();
+        RawFrame.shortString(response);
+        return response.getInt() & 0xFFFFFFFFL;
+    }
+
+    public void closeGracefully() throws IOException {
+        send(RawFrames.connectionClose(200, "bye"));
+        skipTo(0, 10, 51);
+        close();
+    }
+
+    /** Half-closes the socket. */
+    public void shutdownOutput() throws IOException {
+        socket.shutdownOutput();
     }
 }

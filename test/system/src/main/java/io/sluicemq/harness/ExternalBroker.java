@@ -1,4 +1,4 @@
-package io.sluicemq.campaign;
+package io.sluicemq.harness;
 
 import java.net.URI;
 import java.net.URLDecoder;

@@ -1,4 +1,4 @@
-package io.sluicemq.campaign;
+package io.sluicemq.harness;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;

@@ -1,4 +1,4 @@
-package io.sluicemq.campaign;
+package io.sluicemq.harness;
 
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;

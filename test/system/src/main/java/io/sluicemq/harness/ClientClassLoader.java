@@ -1,4 +1,4 @@
-package io.sluicemq.clients;
+package io.sluicemq.harness;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;

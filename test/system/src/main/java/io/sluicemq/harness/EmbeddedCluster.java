@@ -1,4 +1,4 @@
-package io.sluicemq.interop.cluster;
+package io.sluicemq.harness;
 
 import static org.awaitility.Awaitility.await;
 
@@ -10,7 +10,6 @@ import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
-import io.sluicemq.process.BrokerProcess;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
@@ -21,9 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,9 +33,9 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Configures and starts cluster nodes on loopback, and closes them and their clients. */
-public final class InteropCluster {
+public final class EmbeddedCluster implements BrokerUnderTest {
 
-    static final Duration TIMEOUT = Duration.ofSeconds(60);
+    public static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final int PORTS_PER_NODE = 5;
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
@@ -48,23 +45,23 @@ public final class InteropCluster {
     private final Path directory;
     private final Map<String, Integer> firstPorts = new LinkedHashMap<>();
     private final Map<String, SluiceMQ> embedded = new HashMap<>();
-    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+    private final ResourceStack resources = new ResourceStack();
 
     /** Additional keys of the cluster section, each followed by a comma. */
-    String clusterKeys = "election-timeout: 3s,";
+    public String clusterKeys = "election-timeout: 3s,";
     /** Additional listeners, each followed by a comma. */
-    String listeners = "";
+    public String listeners = "";
 
-    String rootKeys = "";
-    boolean clientUris = true;
+    public String rootKeys = "";
+    public boolean clientUris = true;
     /** The node that reaches no other, and that no other reaches. */
     private String isolated = "";
 
-    public InteropCluster(Path directory, String... names) {
+    public EmbeddedCluster(Path directory, String... names) {
         this.directory = directory;
         for (String name : names) {
             firstPorts.put(name, IntStream.generate(() -> NEXT_PORT.getAndAdd(PORTS_PER_NODE))
-                    .filter(first -> IntStream.range(first, first + PORTS_PER_NODE).allMatch(InteropCluster::isFree))
+                    .filter(first -> IntStream.range(first, first + PORTS_PER_NODE).allMatch(EmbeddedCluster::isFree))
                     .findFirst()
                     .orElseThrow());
         }
@@ -78,28 +75,34 @@ public final class InteropCluster {
         }
     }
 
-    int port(String node) {
+    /** Returns the port of the first node, which leads after {@link #startAll}. */
+    @Override
+    public int port() {
+        return ports().getFirst();
+    }
+
+    public int port(String node) {
         return firstPorts.get(node) + 3;
     }
 
-    int httpPort(String node) {
+    public int httpPort(String node) {
         return firstPorts.get(node) + 4;
     }
 
-    List<Integer> ports() {
+    public List<Integer> ports() {
         return firstPorts.keySet().stream().map(this::port).toList();
     }
 
     /** Formats each node's AMQP port. */
-    String join(String format, String separator) {
+    public String join(String format, String separator) {
         return ports().stream().map(format::formatted).collect(Collectors.joining(separator));
     }
 
-    Path data(String node) {
+    public Path data(String node) {
         return directory.resolve(node);
     }
 
-    Path writeConfig(String node) throws IOException {
+    public Path writeConfig(String node) throws IOException {
         String nodes = firstPorts.keySet().stream()
                 .map(name -> "%s: {host: %s, port: %d%s}".formatted(
                         name,
@@ -116,12 +119,12 @@ public final class InteropCluster {
                 + rootKeys.replace("HTTP_PORT", Integer.toString(httpPort(node))));
     }
 
-    SluiceMQ start(String node) throws IOException {
+    public SluiceMQ start(String node) throws IOException {
         embedded.put(node, closing(SluiceMQ.builder().config(writeConfig(node)).start()));
         return node(node);
     }
 
-    BrokerProcess fork(String node) throws IOException, InterruptedException {
+    public BrokerProcess fork(String node) throws IOException, InterruptedException {
         return closing(BrokerProcess.probed(512)
                 .jvmOptions(ChildJvm.QUICK_JIT)
                 .config(Files.readString(writeConfig(node)))
@@ -140,7 +143,7 @@ public final class InteropCluster {
     }
 
     /** Cuts an embedded node off from the others; an empty name reconnects it. */
-    void isolate(String name) throws Exception {
+    public void isolate(String name) throws Exception {
         isolated = name;
         for (String each : embedded.keySet()) {
             writeConfig(each);
@@ -148,11 +151,11 @@ public final class InteropCluster {
         }
     }
 
-    void stop(String name) {
+    public void stop(String name) {
         embedded.remove(name).stop();
     }
 
-    boolean acceptsConnections(String node) {
+    public boolean acceptsConnections(String node) {
         try (var _ = new Socket(InetAddress.getLoopbackAddress(), port(node))) {
             return true;
         } catch (IOException refused) {
@@ -164,25 +167,25 @@ public final class InteropCluster {
         return embedded.get(name);
     }
 
-    ClusterAdmin admin(String name) {
+    public ClusterAdmin admin(String name) {
         return node(name).cluster().orElseThrow();
     }
 
-    void lead(String name) {
+    public void lead(String name) {
         if (!name.equals(admin(name).status().leader())) {
             admin(name).transfer(name);
         }
         awaitServing(name);
     }
 
-    void awaitServing(String name) {
+    public void awaitServing(String name) {
         await().atMost(TIMEOUT)
                 .ignoreException(ClusterUnavailableException.class)
                 .until(() -> node(name).counters() != null);
     }
 
     /** Returns the embedded node that takes over. An election can take longer than a node holds a new connection. */
-    String awaitSuccessor(String formerLeader) {
+    public String awaitSuccessor(String formerLeader) {
         String successor = await().atMost(TIMEOUT)
                 .until(() -> embedded.keySet().stream()
                         .filter(name -> !name.equals(formerLeader) && name.equals(admin(name).status().leader()))
@@ -194,14 +197,14 @@ public final class InteropCluster {
     }
 
     /** Opens an AMQP 0-9-1 connection without automatic recovery. */
-    Connection connect(String node) throws IOException, TimeoutException {
+    public Connection connect(String node) throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
         // A node holds the connection during an election, and the client waits half of this time for the first frame.
         factory.setHandshakeTimeout((int) TIMEOUT.multipliedBy(2).toMillis());
         return connect(factory, port(node));
     }
 
-    Connection connect(ConnectionFactory factory, int port) throws IOException, TimeoutException {
+    public Connection connect(ConnectionFactory factory, int port) throws IOException, TimeoutException {
         factory.setAutomaticRecoveryEnabled(false);
         Connection connection = factory.newConnection(List.of(new Address("127.0.0.1", port)));
         closing(() -> connection.abort(1_000));
@@ -209,14 +212,14 @@ public final class InteropCluster {
     }
 
     /** Declares a durable queue and publishes a persistent message to it, with a confirm. */
-    static void publish(Channel channel, String queue, String body) throws Exception {
+    public static void publish(Channel channel, String queue, String body) throws Exception {
         channel.queueDeclare(queue, true, false, false, null);
         channel.confirmSelect();
         channel.basicPublish("", queue, MessageProperties.PERSISTENT_TEXT_PLAIN, body.getBytes(StandardCharsets.UTF_8));
         channel.waitForConfirmsOrDie(TIMEOUT.toMillis());
     }
 
-    static List<String> drain(Channel channel, String queue) throws IOException {
+    public static List<String> drain(Channel channel, String queue) throws IOException {
         List<String> bodies = new ArrayList<>();
         for (GetResponse next = channel.basicGet(queue, true); next != null; next = channel.basicGet(queue, true)) {
             bodies.add(new String(next.getBody(), StandardCharsets.UTF_8));
@@ -224,18 +227,12 @@ public final class InteropCluster {
         return bodies;
     }
 
-    <T extends AutoCloseable> T closing(T resource) {
-        resources.push(resource);
-        return resource;
+    public <T extends AutoCloseable> T closing(T resource) {
+        return resources.push(resource);
     }
 
-    public void stop() throws Exception {
-        if (!resources.isEmpty()) {
-            try {
-                resources.pop().close();
-            } finally {
-                stop();
-            }
-        }
+    @Override
+    public void close() {
+        resources.close();
     }
 }

@@ -1,4 +1,4 @@
-package io.sluicemq.hostile;
+package io.sluicemq.harness;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
@@ -7,8 +7,6 @@ import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
@@ -24,37 +22,33 @@ import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /** An AMQP 1.0 client that can send arbitrary bytes. Supports one reading and one writing thread. */
-public final class Amqp10HostileClient implements AutoCloseable {
-
-    private static final int READ_TIMEOUT_MILLIS = 20_000;
+public final class RawAmqp10Client implements AutoCloseable {
 
     private final Socket socket;
     private final DataInputStream in;
     private final OutputStream out;
 
-    private Amqp10HostileClient(Socket socket) throws IOException {
+    private RawAmqp10Client(Socket socket) throws IOException {
         this.socket = socket;
         this.in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
         this.out = socket.getOutputStream();
     }
 
     /** Connects without sending anything. A receive buffer size of 0 selects the system default. */
-    public static Amqp10HostileClient connect(int port, int receiveBufferBytes) throws IOException {
-        Socket socket = new Socket();
-        if (receiveBufferBytes > 0) {
-            socket.setReceiveBufferSize(receiveBufferBytes);
-        }
-        socket.setTcpNoDelay(true);
-        socket.setSoTimeout(READ_TIMEOUT_MILLIS);
-        socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), READ_TIMEOUT_MILLIS);
-        return new Amqp10HostileClient(socket);
+    public static RawAmqp10Client connect(int port, int receiveBufferBytes) throws IOException {
+        return new RawAmqp10Client(BrokerUnderTest.at(port).dial(receiveBufferBytes));
     }
 
     /** Connects as guest, and begins a session on channel 0. */
-    public static Amqp10HostileClient open(int port, int receiveBufferBytes) throws IOException {
-        Amqp10HostileClient peer = connect(port, receiveBufferBytes);
+    public static RawAmqp10Client open(int port, int receiveBufferBytes) throws IOException {
+        return open(BrokerUnderTest.at(port), receiveBufferBytes);
+    }
+
+    /** Connects as the broker's user, and begins a session on channel 0. */
+    public static RawAmqp10Client open(BrokerUnderTest broker, int receiveBufferBytes) throws IOException {
+        RawAmqp10Client peer = new RawAmqp10Client(broker.dial(receiveBufferBytes));
         peer.send(
-                Amqp10TestFrames.SASL, Amqp10TestFrames.plain("guest", "guest"), Amqp10TestFrames.AMQP,
+                Amqp10TestFrames.SASL, Amqp10TestFrames.plain(broker.user(), broker.password()), Amqp10TestFrames.AMQP,
                 Amqp10TestFrames.frame(0, new Open().setContainerId("peer " + peer.socket.getLocalPort())),
                 Amqp10TestFrames.frame(0, begin()));
         peer.skipTo(Begin.class);
@@ -89,7 +83,7 @@ public final class Amqp10HostileClient implements AutoCloseable {
     }
 
     /** Attaches a sender and waits until it has credit. */
-    public Amqp10HostileClient attachSender(int handle, String address) throws IOException {
+    public RawAmqp10Client attachSender(int handle, String address) throws IOException {
         send(Amqp10TestFrames.frame(0, sender(handle, address)));
         skipTo(Attach.class);
         skipTo(Flow.class);

@@ -1,4 +1,4 @@
-package io.sluicemq.clients;
+package io.sluicemq.harness;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

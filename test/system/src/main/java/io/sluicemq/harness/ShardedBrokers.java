@@ -1,4 +1,4 @@
-package io.sluicemq.interop.shard;
+package io.sluicemq.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,9 +19,7 @@ import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -38,7 +36,7 @@ import org.awaitility.core.ThrowingRunnable;
  * the configured virtual hosts are placed on the shards in turn. Closing the
  * fixture closes the clients and the brokers, and asserts that no event loop task has failed.
  */
-public final class ShardedBrokers {
+public final class ShardedBrokers implements BrokerUnderTest {
 
     public static final String SECRET = "the secret of the shards";
 
@@ -49,7 +47,7 @@ public final class ShardedBrokers {
     private final Map<String, Integer> ports = new HashMap<>();
     private final Map<String, SluiceMQ> running = new LinkedHashMap<>();
     private final List<SluiceMQ> started = new ArrayList<>();
-    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+    private final ResourceStack resources = new ResourceStack();
 
     /** The list that the next start or reload writes. */
     public final List<String> members = new ArrayList<>();
@@ -79,6 +77,12 @@ public final class ShardedBrokers {
             launch(name, config(name));
         }
         awaitConnected();
+    }
+
+    /** Returns the port of the first shard, which serves the clients of every virtual host. */
+    @Override
+    public int port() {
+        return port(members.getFirst());
     }
 
     /** Returns the port that is reserved for a name. */
@@ -202,7 +206,7 @@ public final class ShardedBrokers {
         factory.setAutomaticRecoveryEnabled(false);
         factory.setHandshakeTimeout(60_000); // the first login on each shard may hash the password
         Connection connection = factory.newConnection();
-        resources.push(connection::abort);
+        resources.<AutoCloseable>push(connection::abort);
         Channel channel = connection.createChannel();
         channel.confirmSelect();
         return channel;
@@ -210,8 +214,7 @@ public final class ShardedBrokers {
 
     /** Closes the resource before the brokers stop. */
     public <T extends AutoCloseable> T closing(T resource) {
-        resources.push(resource);
-        return resource;
+        return resources.push(resource);
     }
 
     public static void eventually(ThrowingRunnable assertion) {
@@ -223,11 +226,10 @@ public final class ShardedBrokers {
                 .untilAsserted(assertion);
     }
 
-    public void close() throws Exception {
+    @Override
+    public void close() {
         try {
-            while (!resources.isEmpty()) {
-                resources.pop().close();
-            }
+            resources.close();
         } finally {
             started.forEach(SluiceMQ::stop);
         }

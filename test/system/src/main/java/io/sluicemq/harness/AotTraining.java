@@ -1,4 +1,4 @@
-package io.sluicemq.process;
+package io.sluicemq.harness;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;

@@ -1,4 +1,4 @@
-package io.sluicemq.clients;
+package io.sluicemq.harness;
 
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;

@@ -1,4 +1,4 @@
-package io.sluicemq.campaign;
+package io.sluicemq.harness;
 
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
@@ -15,17 +15,26 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.UnaryOperator;
 
-/** A SluiceMQ in this JVM, with a free port, a temporary data directory and a captured log. */
+/** A SluiceMQ in this JVM, with a free port and a captured log. Its data directory is temporary by default. */
 public final class EmbeddedBroker implements BrokerUnderTest {
 
-    private final SluiceMQ broker;
-    private final BrokerWarningLog log;
-    private final Path data;
+    private final UnaryOperator<SluiceMQBuilder> settings;
+    private final BrokerWarningLog log = BrokerWarningLog.listen();
 
-    private EmbeddedBroker(SluiceMQ broker, BrokerWarningLog log, Path data) {
-        this.broker = broker;
-        this.log = log;
-        this.data = data;
+    /** Null if the caller owns the directory. */
+    private final Path temporaryData;
+
+    private volatile SluiceMQ broker;
+
+    private EmbeddedBroker(UnaryOperator<SluiceMQBuilder> settings, Path temporaryData) {
+        this.settings = settings;
+        this.temporaryData = temporaryData;
+        try {
+            broker = settings.apply(SluiceMQ.builder().port(0)).start();
+        } catch (RuntimeException e) {
+            log.close();
+            throw e;
+        }
     }
 
     /** Starts a broker that allows anonymous logins. */
@@ -36,8 +45,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     public static EmbeddedBroker start(UnaryOperator<SluiceMQBuilder> settings) {
         try {
             Path data = Files.createTempDirectory("sluicemq-embedded-");
-            BrokerWarningLog log = BrokerWarningLog.listen();
-            return new EmbeddedBroker(settings.apply(SluiceMQ.builder().port(0).data(data)).start(), log, data);
+            return new EmbeddedBroker(builder -> settings.apply(builder.data(data)), data);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -46,6 +54,23 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     /** Uses 4 MiB journal segments, so that a short-lived broker does not zero-fill 128 MiB at startup. */
     public static EmbeddedBroker startSmall(UnaryOperator<SluiceMQBuilder> settings) {
         return start(builder -> settings.apply(builder.storage(StorageConfigKeys.SEGMENT_SIZE, 4L << 20)));
+    }
+
+    /** Starts a broker on a data directory that the caller owns and that outlives the broker. */
+    public static EmbeddedBroker start(Path data, UnaryOperator<SluiceMQBuilder> settings) {
+        return new EmbeddedBroker(builder -> settings.apply(builder.data(data)), null);
+    }
+
+    /** Stops the broker and starts it on the same port and data directory. */
+    public void restart() {
+        int port = port();
+        broker.close();
+        broker = settings.apply(SluiceMQ.builder()).port(port).start();
+    }
+
+    /** Returns the embedding API of the running broker. A restart replaces it. */
+    public SluiceMQ server() {
+        return broker;
     }
 
     public BrokerCounters counters() {
@@ -76,28 +101,8 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     }
 
     @Override
-    public String host() {
-        return "127.0.0.1";
-    }
-
-    @Override
     public int port() {
         return broker.amqpPort();
-    }
-
-    @Override
-    public String user() {
-        return "guest";
-    }
-
-    @Override
-    public String password() {
-        return "guest";
-    }
-
-    @Override
-    public String virtualHost() {
-        return "/";
     }
 
     @Override
@@ -105,7 +110,9 @@ public final class EmbeddedBroker implements BrokerUnderTest {
         broker.close();
         log.close();
         try {
-            FileTrees.delete(data);
+            if (temporaryData != null) {
+                FileTrees.delete(temporaryData);
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

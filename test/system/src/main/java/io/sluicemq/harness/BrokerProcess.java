@@ -1,8 +1,8 @@
-package io.sluicemq.process;
+package io.sluicemq.harness;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.process.ProbedBroker.Request;
+import io.sluicemq.harness.ProbedBroker.Request;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
  *
  * <p>One thread starts and restarts it; any thread may query or kill it.
  */
-public final class BrokerProcess implements AutoCloseable {
+public final class BrokerProcess implements BrokerUnderTest {
 
     private static final Pattern READY = Pattern.compile(
             "SluiceMQ ready in (?<millis>\\d+) ms: amqp://127\\.0\\.0\\.1:(?<port>\\d+),? (?<http>http://[0-9.:]+)?.*");
@@ -163,6 +163,7 @@ public final class BrokerProcess implements AutoCloseable {
         return jvm;
     }
 
+    @Override
     public int port() {
         return Integer.parseInt(ready.group("port"));
     }

@@ -1,4 +1,4 @@
-package io.sluicemq.process;
+package io.sluicemq.harness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;

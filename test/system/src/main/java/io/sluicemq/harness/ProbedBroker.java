@@ -1,4 +1,4 @@
-package io.sluicemq.process;
+package io.sluicemq.harness;
 
 import io.netty.buffer.PooledByteBufAllocator;
 import io.sluicemq.server.HeapTrimmer;

@@ -1,4 +1,4 @@
-package io.sluicemq.hostile.fuzz;
+package io.sluicemq.harness;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
@@ -7,7 +7,6 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
@@ -17,9 +16,11 @@ import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
-import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
+import io.sluicemq.protocol.amqp10.Amqp10Protocol;
+import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.mqtt.MqttOptions;
 import io.sluicemq.protocol.mqtt.MqttProvider;
@@ -31,36 +32,43 @@ import io.sluicemq.selector.SelectorCompiler;
 import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoopGroup;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 
-/** A broker for one input, without threads, sockets or a journal, so that every finding is reproducible. */
-final class FuzzedBroker {
+/**
+ * A broker on manual event loops, without threads, sockets or a data directory, so that every run is reproducible. It
+ * accepts every login. Only raw clients can connect, from the test's thread.
+ */
+public final class DeterministicBroker implements BrokerUnderTest {
 
     /** Input arrives in pieces, so that frames are split and the broker responds between them. */
     private static final int READ_BYTES = 24;
 
     private static final ProtocolSettings SETTINGS = new ProtocolSettings(
-            "fuzz", Set.of("/"), 2047, 128 << 10, Duration.ofSeconds(60), Duration.ofSeconds(10), 1 << 20, 1 << 20, 100,
-            true, FuzzedBroker::selector);
+            "simulated", Set.of("/"), 2047, 128 << 10, Duration.ofSeconds(60), Duration.ofSeconds(10), 1 << 20, 1 << 20,
+            100,
+            true, DeterministicBroker::selector);
 
-    private static final List<MessageFormat> FORMATS = List.of(
-            new Amqp091Provider().format(), new Amqp010Provider().format(), Amqp10MessageFormat.INSTANCE,
-            new CoreProvider().format(), new OpenWireProvider().format(),
-            new StompProvider(new StompOptions(false, false)).format(), new MqttProvider(MqttOptions.DEFAULT).format());
+    private final List<ProtocolProvider> providers = List.of(
+            new Amqp091Provider(), new Amqp010Provider(), new Amqp10Provider(this::amqp10), new CoreProvider(),
+            new OpenWireProvider(), new StompProvider(new StompOptions(false, false)),
+            new MqttProvider(MqttOptions.DEFAULT));
 
     private final ManualLoopGroup loops = new ManualLoopGroup(2);
     private final List<Client> clients = new ArrayList<>();
     private final BrokerEngine broker;
     private int names;
 
-    FuzzedBroker() {
+    public DeterministicBroker() {
         broker = new BrokerEngine(
-                new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++).withFilters(FuzzedBroker::selector)
-                        .withFormats(FORMATS),
+                new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++)
+                        .withFilters(DeterministicBroker::selector)
+                        .withFormats(providers.stream().map(ProtocolProvider::format).toList()),
                 List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
     }
 
@@ -72,25 +80,64 @@ final class FuzzedBroker {
         }
     }
 
-    Client connect(FuzzedProtocol protocol) {
+    @Override
+    public int port() {
+        throw new UnsupportedOperationException("a simulated broker has no port; use a raw client");
+    }
+
+    @Override
+    public String describe() {
+        return "a simulated broker";
+    }
+
+    @Override
+    public Socket dial(int receiveBufferBytes) {
+        return new SimulatedSocket(this, providers.stream().map(provider -> provider.create(context())).toList());
+    }
+
+    private Protocol amqp10() {
+        return new Amqp10Protocol(broker, new AcceptAll(), Amqp10Provider.options(SETTINGS), (_, _, _) -> null);
+    }
+
+    private ProtocolContext context() {
+        return new ProtocolContext(broker, new AcceptAll(), SETTINGS);
+    }
+
+    /** Advances the simulated clock, and runs all tasks that are due. */
+    public void advanceMillis(long millis) {
+        loops.advance(Duration.ofMillis(millis).toNanos());
+        loops.runAll();
+    }
+
+    /** Opens a connection that bypasses the detection of the protocol. */
+    public Client connect(Function<ProtocolContext, Protocol> protocol) {
         FakeTransportConnection wire = new FakeTransportConnection(loops.get(clients.size() % loops.size()));
-        Protocol server = protocol.create(new ProtocolContext(broker, new AcceptAll(), SETTINGS));
+        Protocol server = protocol.apply(context());
         Client client = new Client(wire, wire.loop().call(() -> server.open(wire)));
         wire.engine(client.engine);
         clients.add(client);
         return client;
     }
 
-    BrokerCounters counters() {
+    void disconnect(Client client) {
+        if (clients.remove(client)) {
+            client.wire.loop().run(client.engine::closed);
+            loops.runAll();
+        }
+    }
+
+    public BrokerCounters counters() {
         var counters = broker.counters();
         loops.runAll();
         return counters.join();
     }
 
     /** Runs short timers, drops all connections and checks that they left nothing behind. */
-    void disconnectAll() {
+    @Override
+    public void close() {
         loops.advance(Duration.ofMillis(100).toNanos());
         clients.forEach(client -> client.wire.loop().run(client.engine::closed));
+        clients.clear();
         loops.runAll();
         BrokerCounters left = counters();
         if (left.connections() != 0 || left.channels() != 0 || left.consumers() != 0 || left.parkedMessages() != 0
@@ -99,14 +146,14 @@ final class FuzzedBroker {
         }
     }
 
-    record Client(FakeTransportConnection wire, ProtocolEngine engine) {
+    public record Client(FakeTransportConnection wire, ProtocolEngine engine) {
 
         /** Sends input that is not being fuzzed in one piece, which is faster. */
-        Client prepare(byte[] bytes) {
+        public Client prepare(byte[] bytes) {
             return send(bytes, bytes.length);
         }
 
-        Client send(byte[] bytes) {
+        public Client send(byte[] bytes) {
             return send(bytes, READ_BYTES);
         }
 
@@ -114,11 +161,17 @@ final class FuzzedBroker {
             for (int from = 0; from < bytes.length && !wire.ended(); from += readBytes) {
                 wire.receive(Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + readBytes)));
                 wire.loop().runAll();
-                if (wire.writtenBytes().length > 0 && !wire.ended()) {
-                    wire.loop().run(engine::flushed);
-                }
+                takeOutput();
             }
             return this;
+        }
+
+        byte[] takeOutput() {
+            byte[] output = wire.writtenBytes();
+            if (output.length > 0 && !wire.ended()) {
+                wire.loop().run(engine::flushed);
+            }
+            return output;
         }
     }
 

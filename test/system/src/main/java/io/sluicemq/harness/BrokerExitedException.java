@@ -1,4 +1,4 @@
-package io.sluicemq.process;
+package io.sluicemq.harness;
 
 import java.io.IOException;
 

@@ -1,4 +1,4 @@
-package io.sluicemq.clients;
+package io.sluicemq.harness;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -7,7 +7,6 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
@@ -56,12 +55,15 @@ public final class RawMqttClient implements AutoCloseable {
     private final int timeoutMillis;
 
     public RawMqttClient(int port, int version, Duration timeout) throws IOException {
-        this.socket = new Socket(InetAddress.getLoopbackAddress(), port);
+        this(BrokerUnderTest.at(port), version, timeout);
+    }
+
+    public RawMqttClient(BrokerUnderTest broker, int version, Duration timeout) throws IOException {
+        this.socket = broker.dial(0);
         this.in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 2048));
         this.version = version;
         this.timeoutMillis = (int) timeout.toMillis();
         socket.setSoTimeout(timeoutMillis);
-        socket.setTcpNoDelay(true);
     }
 
     /** Encodes a packet from strings, byte arrays, bytes and two-byte integers. */

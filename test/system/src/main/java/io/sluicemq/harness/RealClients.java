@@ -1,0 +1,40 @@
+package io.sluicemq.harness;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.rabbitmq.client.ConnectionFactory;
+import org.eclipse.paho.mqttv5.client.MqttClient;
+import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
+import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
+import org.eclipse.paho.mqttv5.common.MqttException;
+
+/** The client libraries that are not JMS providers; {@link JmsLibrary} has the others. None of them reconnects. */
+public final class RealClients {
+
+    private RealClients() {}
+
+    /** Returns a factory of RabbitMQ's AMQP 0-9-1 client for the broker's user and virtual host. */
+    public static ConnectionFactory rabbitMq(BrokerUnderTest broker) {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost(broker.host());
+        factory.setPort(broker.port());
+        factory.setUsername(broker.user());
+        factory.setPassword(broker.password());
+        factory.setVirtualHost(broker.virtualHost());
+        factory.setAutomaticRecoveryEnabled(false);
+        factory.setTopologyRecoveryEnabled(false);
+        return factory;
+    }
+
+    /** Connects Paho's MQTT 5 client with a clean start. The caller disconnects and closes it. */
+    public static MqttClient paho(BrokerUnderTest broker, String clientId) throws MqttException {
+        MqttClient client =
+                new MqttClient("tcp://" + broker.host() + ":" + broker.port(), clientId, new MemoryPersistence());
+        client.setTimeToWait(BrokerUnderTest.SOCKET_TIMEOUT_MILLIS);
+        MqttConnectionOptions options = new MqttConnectionOptions();
+        options.setUserName(broker.user());
+        options.setPassword(broker.password().getBytes(UTF_8));
+        client.connect(options);
+        return client;
+    }
+}
