@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
+import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.journal.JournalRecordFormatter;
-import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.store.JournalInspector;
@@ -41,7 +41,7 @@ public final class DataDirectoryInspector {
      * @return {@link #EXIT_INTACT}, {@link #EXIT_CORRUPT} or {@link #EXIT_UNUSABLE}
      */
     public static int verify(Path dir, PrintWriter out, PrintWriter err) {
-        return run(dir, (journal, to) -> JournalInspector.verify(journal, new JournalReplayer(), to), out, err);
+        return run(dir, (journal, to) -> JournalInspector.verify(journal, Features.newReplayer(), to), out, err);
     }
 
     /**

@@ -12,7 +12,7 @@ import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.bridge.BridgeEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.management.peer.PeerManagement;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;

@@ -2,7 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.cluster.Cluster;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.data.DataDirectoryException;

@@ -25,7 +25,7 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;

@@ -49,6 +49,13 @@ public interface BrokerSession extends ConnectionIdentity {
 
     ConversionStore conversions();
 
+    /**
+     * Returns the operations that a feature of the broker offers to this session. Every call returns the same object.
+     *
+     * @throws IllegalArgumentException if no feature offers this interface
+     */
+    <T> T extension(Class<T> type);
+
     RetainedMessages retained();
 
     /**

@@ -69,7 +69,6 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.session.SessionTopology;
 import io.sluicemq.broker.settings.AddressLimits;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -89,10 +88,10 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements the admin API. Immutable; may be called from any thread. Topology is read from the published routing
+ * The core's part of the admin API. Immutable; may be called from any thread. Topology is read from the published routing
  * table, and loop-owned state through {@link BatchedLoopQuery}.
  */
-public final class EngineAdmin implements BrokerAdmin {
+public abstract class EngineAdmin implements BrokerAdmin {
 
     private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts;
@@ -102,7 +101,7 @@ public final class EngineAdmin implements BrokerAdmin {
     private final AdminActions actions;
     private final AddressStateCollector addresses;
 
-    public EngineAdmin(
+    protected EngineAdmin(
             Broker engine, Map<String, VirtualHost> hosts, Predicate<String> served, LoopContext[] contexts,
             SessionRegistry[] sessions, AdminMessageFactory messageFactory,
             @Nullable Function<String, @Nullable MessageFilter> filters) {
@@ -115,7 +114,7 @@ public final class EngineAdmin implements BrokerAdmin {
         this.actions = new AdminActions(engine, contexts, messageFactory);
     }
 
-    private VirtualHost host(String name) {
+    protected final VirtualHost host(String name) {
         VirtualHost host = hosts.get(name);
         if (host == null) {
             throw new OperationRejectedException(new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name));
@@ -671,12 +670,5 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action) {
         VirtualHost host = host(virtualHost);
         return host.placement().whileActive(() -> host.xa().resolve(xid, action));
-    }
-
-    @Override
-    public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
-            boolean dryRun) {
-        VirtualHost host = host(virtualHost);
-        return host.placement().whileActive(() -> host.clientSessions().endIdle(user, idle, dryRun));
     }
 }

@@ -70,8 +70,7 @@ public final class CheckpointChunks {
             chunks.add(chunk.flip());
         }
         host.xa().records().forEach(branch -> chunks.add(chunk(CheckpointChunkType.XA, branch.encode())));
-        host.clientSessions().forEachRecord(each -> chunks.add(chunk(CheckpointChunkType.SESSION, each.encode())));
-        host.streamMarks().records().forEach(mark -> chunks.add(chunk(CheckpointChunkType.LINK, mark.encode())));
+        host.extensions().forEach(each -> each.checkpoint((type, record) -> chunks.add(chunk(type, record))));
         return chunks;
     }
 

@@ -30,7 +30,6 @@ import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
-import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.admin.notification.EventPublisher;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
@@ -41,6 +40,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.link.InDoubtQuery;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
+import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.HostPlacement;
 import io.sluicemq.broker.host.MulticastAccountRecovery;
 import io.sluicemq.broker.host.VirtualHost;
@@ -50,13 +50,11 @@ import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.recovery.JournalReplayer;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.resource.disk.DiskShareMonitor;
 import io.sluicemq.broker.resource.disk.JournalReserve;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
-import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
@@ -93,10 +91,9 @@ public final class BrokerEngine implements BridgeBroker {
     private final ConcurrentCounter queueIds = new ConcurrentCounter();
     private final PerNameCounter queuesByUser = new PerNameCounter();
 
-    /** Changed only on the first loop, as is {@link #linkQueues}. */
+    /** Changed only on the first loop. */
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
-    private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final SnapshotRef<Function<String, @Nullable String>> refusals = new SnapshotRef<>(_ -> null);
     private final UUID secret;
     private final String brokerId;
@@ -163,21 +160,18 @@ public final class BrokerEngine implements BridgeBroker {
     private VirtualHost newHost(TopologyRecord.HostPlaced placed, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
         VirtualHost host = new VirtualHost(placed, home, contexts, credits, settings, queueIds, queuesByUser);
-        SessionRegistry registry = sessions[home.loop().index()];
-        host.clientSessions().publishWillsWith(
-                (user, clientId, will, done) -> new WillPublisher(registry, host, user, clientId, done).publish(will));
+        host.extend(Features.extensionsOf(host, sessions[home.loop().index()]));
         return host;
     }
 
     private void register(VirtualHost host) {
         contexts[0].duplicateIds().addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
                 host.share(Resource.DUPLICATE_IDS), host.share(Resource.PRODUCER_SEQUENCES));
-        linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
     }
 
     public PartitionStore partitions() {
-        return new EnginePartitionStore(this, config, hosts, linkQueues);
+        return new EnginePartitionStore(this, config, hosts);
     }
 
     /**
@@ -242,10 +236,7 @@ public final class BrokerEngine implements BridgeBroker {
                 .thenCompose(_ -> CompletableFuture.allOf(Arrays.stream(contexts)
                         .map(context -> onLoop(context.loop(), () -> context.metrics().removeVirtualHost(name)))
                         .toArray(CompletableFuture<?>[]::new)))
-                .thenCompose(_ -> onLoop(homeLoop(), () -> {
-                    hosts.remove(name, host);
-                    linkQueues.remove(host);
-                }));
+                .thenCompose(_ -> onLoop(homeLoop(), () -> hosts.remove(name, host)));
     }
 
     /** @param worker runs the steps of an import that would delay an event loop */
@@ -266,8 +257,7 @@ public final class BrokerEngine implements BridgeBroker {
             context.loop().execute(host.queueHost(context.loop().index())::open);
         }
         List<QueueProxy> queues = host.persistence().restore(state.of(name), null);
-        state.marks(name).forEach(host.streamMarks()::restore);
-        host.clientSessions().restore(state.sessions(name));
+        host.extensions().forEach(each -> each.restore(state, queues));
         List<DuplicateId> duplicateIds = state.duplicateIds();
         return onLoop(homeLoop(), () -> {
             if (hosts.containsKey(name)) {
@@ -279,7 +269,7 @@ public final class BrokerEngine implements BridgeBroker {
         }).thenCompose(_ -> host.placement().update(partial -> partial)).thenCompose(_ -> {
             host.start(queues);
             host.xa().restore(state, queues);
-            host.home().loop().execute(host.clientSessions()::start);
+            startExtensions(host);
             return applyAddressSettings(host); // they may have changed before the host was registered
         }).thenApply(_ -> host);
     }
@@ -360,18 +350,21 @@ public final class BrokerEngine implements BridgeBroker {
         Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
         hosts.forEach(
                 (name, host) -> queues.put(host, host.persistence().restore(store.recovery().of(name), accounts)));
-        hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
-        hosts.forEach((name, host) -> host.clientSessions().restore(store.recovery().sessions(name)));
+        queues.forEach((host, restored) -> host.extensions().forEach(each -> each.restore(store.recovery(), restored)));
         store.recovery().duplicateIds().forEach(contexts[0].duplicateIds()::restore);
         contexts[0].bodies().trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
-        hosts.values().forEach(host -> host.home().loop().execute(host.clientSessions()::start));
+        hosts.values().forEach(BrokerEngine::startExtensions);
         contexts[0].loop().execute(checkpoints::start);
         contexts[0].loop().execute(diskShares::start);
         store.recovery().clear();
+    }
+
+    private static void startExtensions(VirtualHost host) {
+        host.home().loop().execute(() -> host.extensions().forEach(HostExtension::onRecovered));
     }
 
     /** Starts a checkpoint ahead of its schedule. Sessions may continue. */
@@ -387,7 +380,7 @@ public final class BrokerEngine implements BridgeBroker {
         CompletableFuture<Void> done = new CompletableFuture<>();
         contexts[0].loop().execute(() -> afterWaitingWrites(0, () -> {
             var _ = CompletableFuture.allOf(hosts.values().stream().filter(host -> !host.placement().isFrozen())
-                    .map(host -> host.histories().stop()).toArray(CompletableFuture<?>[]::new))
+                    .map(VirtualHost::stopExtensions).toArray(CompletableFuture<?>[]::new))
                     .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
         }));
         return done;
@@ -455,9 +448,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public BridgeOperations links(BrokerSession session) {
-        ServerSession server = (ServerSession) session;
-        BridgeQueueRegistry queues = linkQueues.get(server.host()); // a closing session may outlive its deleted host
-        return server.links(queues != null ? queues : new BridgeQueueRegistry(server.host()));
+        return session.extension(BridgeOperations.class);
     }
 
     @Override
@@ -477,8 +468,8 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
-        linkQueues.forEach((host, queues) -> host.change(loop,
-                topology -> queues.retire(queue -> !host.placement().isFrozen() && obsolete.test(host.name(), queue))));
+        hosts.values().forEach(host -> host.change(loop, _ -> host.extension(BridgeQueueRegistry.class)
+                .retire(queue -> !host.placement().isFrozen() && obsolete.test(host.name(), queue))));
     }
 
     @Override
@@ -513,7 +504,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Returns the admin interface of this broker. */
     public BrokerAdmin operations(AdminMessageFactory messageFactory) {
-        return new EngineAdmin(this, hosts, name -> refusals.get().apply(name) == null, contexts, sessions,
+        return new FeatureAdmin(this, hosts, name -> refusals.get().apply(name) == null, contexts, sessions,
                 messageFactory, config.filters());
     }
 

@@ -84,7 +84,8 @@ record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, Loop
             throw new IllegalStateException("this broker already has a vhost '" + name + "'");
         }
         VirtualHostCopy partial = new VirtualHostCopy(State.PARTIAL, epoch, move);
-        return new HostImport(contexts[0], journal, queueIds, engine.settings().addressSettings(), worker,
+        return new HostImport(contexts[0], journal, queueIds, Features.newReplayer(engine.settings().addressSettings()),
+                worker,
                 (secret, state) -> engine.install(new TopologyRecord.HostPlaced(name, partial, secret), state)
                         // Only checkpoints describe the copy, and recovery may have to use the older of two.
                         .thenCompose(host -> host.recountImported()

@@ -30,8 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs the operations on partitions on the loops that own their state. Immutable. */
 record EnginePartitionStore(
-        BrokerEngine engine, BrokerConfig config, Map<String, VirtualHost> hosts,
-        Map<VirtualHost, BridgeQueueRegistry> linkQueues) implements PartitionStore {
+        BrokerEngine engine, BrokerConfig config, Map<String, VirtualHost> hosts) implements PartitionStore {
 
     @Override
     public CompletableFuture<?> configure(String virtualHost, State state) {
@@ -39,7 +38,7 @@ record EnginePartitionStore(
             boolean changed =
                     !host.partition().isPartitioned() || host.partition().state().draining() != state.draining();
             host.partition().configure(state);
-            if (changed && linkQueues.get(host) instanceof BridgeQueueRegistry queues) {
+            if (changed && host.extension(BridgeQueueRegistry.class) instanceof BridgeQueueRegistry queues) {
                 queues.partitions().update();
             }
             return changed;
@@ -89,7 +88,8 @@ record EnginePartitionStore(
     @Override
     public CompletableFuture<?> pauseTransfers(boolean paused) {
         List<CompletableFuture<?>> all = new ArrayList<>();
-        linkQueues.forEach((host, queues) -> {
+        hosts.values().forEach(host -> {
+            BridgeQueueRegistry queues = host.extension(BridgeQueueRegistry.class);
             if (host.partition().isPartitioned()) {
                 CompletableFuture<Void> done = new CompletableFuture<>();
                 all.add(done);

@@ -25,12 +25,12 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
-import io.sluicemq.broker.recovery.RecoveredSession;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.recovery.JournalReplayer;
 import io.vavr.collection.TreeMap;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  * home loop.
  */
 @LoopOwned
-public final class ClientSessionRegistry {
+public final class ClientSessionRegistry implements HostExtension {
     /**
      * @param takeOver asks the requester to release the session again; it runs on the home loop
      * @param onWillEnded receives the remaining {@link Opened#pendingWills} on the home loop
@@ -77,16 +77,12 @@ public final class ClientSessionRegistry {
 
     /** By client ID, because a will can outlive its session. */
     private final Map<String, TreeMap<String, Integer>> pendingWills = new HashMap<>();
-    private @Nullable WillSink wills;
+    private final WillSink wills;
     private long nextEvictionNanos = Long.MIN_VALUE;
 
-    ClientSessionRegistry(VirtualHost host) {
+    public ClientSessionRegistry(VirtualHost host, WillSink wills) {
         this.host = host;
-    }
-
-    /** Sets the publisher of wills. Call before the host is used. */
-    public void publishWillsWith(WillSink publisher) {
-        wills = publisher;
+        this.wills = wills;
     }
 
     private Loop loop() {
@@ -203,7 +199,8 @@ public final class ClientSessionRegistry {
     }
 
     /** Restarts the timers that a freeze has stopped. */
-    void onUnfrozen() {
+    @Override
+    public void onUnfrozen() {
         sessions.values().forEach(this::schedule);
     }
 
@@ -314,7 +311,7 @@ public final class ClientSessionRegistry {
 
     private void publishWill(UserPrincipal user, String clientId, Message will) {
         addPendingWills(clientId, will.routingKey(), 1);
-        requireNonNull(wills).publish(user, clientId, will, () -> {
+        wills.publish(user, clientId, will, () -> {
             TreeMap<String, Integer> remaining = addPendingWills(clientId, will.routingKey(), -1);
             if (sessions.get(clientId) instanceof ClientSession session && session.holder() != null) {
                 session.holder().onWillEnded().accept(remaining);
@@ -369,12 +366,13 @@ public final class ClientSessionRegistry {
                 && Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
     }
 
-    Collection<ClientSession> all() {
-        return sessions.values();
+    @Override
+    public CompletableFuture<?> delete() {
+        return VirtualHostDeletion.forEach(loop(), sessions::values, this::end);
     }
 
     /** Ends a session, unless it has ended or a connection still has to close it. */
-    void end(ClientSession session) {
+    private void end(ClientSession session) {
         if (session.holder() != null || !sessions.remove(session.state().clientId(), session)) {
             return;
         }
@@ -423,21 +421,21 @@ public final class ClientSessionRegistry {
         }
     }
 
-    /** Passes on the records from which a checkpoint restores the sessions. */
-    public void forEachRecord(Consumer<SessionRecord> action) {
+    @Override
+    public void checkpoint(CheckpointSink out) {
         for (ClientSession session : sessions.values()) {
             if (session.durable()) {
                 session.storeState(host.home());
-                action.accept(session.storedState());
-                session.values().forEach((name, value) -> action.accept(
-                        new SessionRecord.Value(session.id(), name, value, 0, 0)));
+                out.add(CheckpointChunkType.SESSION, session.storedState().encode());
+                session.values().forEach((name, value) -> out.add(CheckpointChunkType.SESSION,
+                        new SessionRecord.Value(session.id(), name, value, 0, 0).encode()));
             }
         }
     }
 
-    /** Restores the sessions on the start-up thread, before the loops have work. */
-    public void restore(List<RecoveredSession> recovered) {
-        for (RecoveredSession each : recovered) {
+    @Override
+    public void restore(JournalReplayer state, List<QueueProxy> queues) {
+        for (SessionReplayer.RecoveredSession each : state.extension(SessionReplayer.class).sessions(host.name())) {
             ClientSession session = add(each.state(), true);
             each.values().forEach(session::set);
             sharedQueuesOf(session).forEach(this::join);
@@ -445,7 +443,8 @@ public final class ClientSessionRegistry {
     }
 
     /** Starts the expiry of the restored sessions, and deletes the queues whose sessions ended just before a crash. */
-    public void start() {
+    @Override
+    public void onRecovered() {
         host.home().counters().add(Counter.RESUMABLE_SESSIONS, sessions.size());
         Set<String> used = new HashSet<>(members.keySet());
         for (ClientSession session : new ArrayList<>(sessions.values())) {

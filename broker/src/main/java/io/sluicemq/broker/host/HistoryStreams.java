@@ -14,6 +14,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.history.HistoryEventKind;
 import io.sluicemq.broker.feature.history.HistoryRecorder;
 import io.sluicemq.broker.feature.history.MessageHistory;
+import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.settings.HistorySettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
@@ -27,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /** Creates and deletes the streams of a virtual host's histories as its settings change. Owned by the topology's loop. */
 @LoopOwned
-public final class HistoryStreams implements TopologyListener {
+public final class HistoryStreams implements HostExtension, TopologyListener {
     private static final Logger LOG = LoggerFactory.getLogger(HistoryStreams.class);
 
     private final VirtualHost host;
@@ -50,8 +51,8 @@ public final class HistoryStreams implements TopologyListener {
         return catalog.get();
     }
 
-    /** Call before the recovered queues start, and before {@link #apply}. */
-    void restore(List<QueueProxy> queues) {
+    @Override
+    public void restore(JournalReplayer state, List<QueueProxy> queues) {
         queues.stream().filter(HistoryStreams::isStream).forEach(each -> streams.put(each.queue().name(), each));
         publish();
         recovered = catalog().all();
@@ -65,8 +66,13 @@ public final class HistoryStreams implements TopologyListener {
         return host.history(host.home());
     }
 
-    /** Follows the current settings. A frozen copy must not change, so call again when it becomes active. */
-    void apply() {
+    @Override
+    public void onUnfrozen() {
+        applySettings();
+    }
+
+    @Override
+    public void applySettings() {
         if (host.isDeleted() || host.placement().isFrozen()) {
             return;
         }
@@ -135,6 +141,7 @@ public final class HistoryStreams implements TopologyListener {
     }
 
     /** Records that no event is missing, before a shutdown or a move. May be called from any thread. */
+    @Override
     public CompletableFuture<?> stop() {
         if (catalog().all().isEmpty()) {
             return CompletableFuture.completedFuture(true);

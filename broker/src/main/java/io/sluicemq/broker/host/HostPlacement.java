@@ -132,8 +132,7 @@ public final class HostPlacement {
             copy.publish(change.apply(copy()));
             if (wasFrozen && !isFrozen()) {
                 checkIdle();
-                host.clientSessions().onUnfrozen();
-                host.histories().apply();
+                host.extensions().forEach(HostExtension::onUnfrozen);
                 resumeQueues();
             }
         });

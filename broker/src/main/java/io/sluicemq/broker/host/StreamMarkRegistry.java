@@ -9,17 +9,21 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.recovery.JournalReplayer;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The high-water marks of a virtual host's inbound link streams. Owned by the host's home loop. */
 @LoopOwned
-public final class StreamMarkRegistry {
+public final class StreamMarkRegistry implements HostExtension {
 
     /** The memory that one user's marks may use: about 20,000 streams. */
     public static final long MAX_BYTES_PER_USER = 8 << 20;
@@ -50,12 +54,17 @@ public final class StreamMarkRegistry {
     private final Map<String, StreamState> streams = new LinkedHashMap<>();
     private final Map<String, Long> bytesByUser = new HashMap<>();
 
-    StreamMarkRegistry(VirtualHost host) {
+    public StreamMarkRegistry(VirtualHost host) {
         this.host = host;
     }
 
-    /** Adds a mark without journaling it. Call on the start-up thread for a recovered one. */
-    public void restore(BridgeRecord.Mark mark) {
+    @Override
+    public void restore(JournalReplayer state, List<QueueProxy> queues) {
+        state.extension(LinkReplayer.class).marks(host.name()).forEach(this::add);
+    }
+
+    /** Adds a mark without journaling it. */
+    private void add(BridgeRecord.Mark mark) {
         streams.put(mark.stream(), new StreamState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
         host.topology().budget().shareOfUser(mark.user()).acquire(sizeBytes(mark.stream()));
@@ -98,7 +107,7 @@ public final class StreamMarkRegistry {
                 response.failed(home.loop(), error);
                 return;
             }
-            restore(mark);
+            add(mark);
             append(mark);
         }
         StreamState stream = requireNonNull(streams.get(name));
@@ -161,7 +170,7 @@ public final class StreamMarkRegistry {
     }
 
     /** Removes a stream of a deleted virtual host, even if its receiver has not closed yet. */
-    void forget(String name) {
+    private void forget(String name) {
         if (streams.get(name) instanceof StreamState stream) {
             close(name, stream.receiver, true);
         }
@@ -171,8 +180,17 @@ public final class StreamMarkRegistry {
         host.home().journal().append(record);
     }
 
-    /** Returns the marks for a checkpoint. */
-    public List<BridgeRecord.Mark> records() {
+    @Override
+    public void checkpoint(CheckpointSink out) {
+        records().forEach(mark -> out.add(CheckpointChunkType.LINK, mark.encode()));
+    }
+
+    @Override
+    public CompletableFuture<?> delete() {
+        return VirtualHostDeletion.forEach(host.home().loop(), this::records, mark -> forget(mark.stream()));
+    }
+
+    private List<BridgeRecord.Mark> records() {
         return streams.values().stream().map(stream -> stream.mark.get()).toList();
     }
 }

@@ -72,8 +72,7 @@ public final class VirtualHost implements RoutingView {
     private final ResourceQuotas usage = new ResourceQuotas();
     private final PerNameCounter queuesByUser;
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
-    private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
-    private final ClientSessionRegistry clientSessions = new ClientSessionRegistry(this);
+    private List<HostExtension> extensions = List.of();
     private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
     private final TopologyEvents events = new TopologyEvents(this);
     /** The consumers of all subscriptions of each topic. */
@@ -254,17 +253,34 @@ public final class VirtualHost implements RoutingView {
         return replyRoutes;
     }
 
-    public ClientSessionRegistry clientSessions() {
-        return clientSessions;
+    /** Sets the extensions. Call once, before the host is used. */
+    public void extend(List<HostExtension> all) {
+        extensions = all;
+    }
+
+    public List<HostExtension> extensions() {
+        return extensions;
+    }
+
+    /** Returns the extension of a class. May be called from any thread. */
+    public <T extends HostExtension> T extension(Class<T> type) {
+        for (int i = 0; i < extensions.size(); i++) {
+            if (type.isInstance(extensions.get(i))) {
+                return type.cast(extensions.get(i));
+            }
+        }
+        throw new IllegalArgumentException("no extension " + type.getName());
+    }
+
+    /** Completes when every extension has {@linkplain HostExtension#stop stopped}. May be called from any thread. */
+    public CompletableFuture<Void> stopExtensions() {
+        return CompletableFuture
+                .allOf(extensions.stream().map(HostExtension::stop).toArray(CompletableFuture<?>[]::new));
     }
 
     /** May be called from any loop. */
     public boolean hasDeferredMessages() {
         return deferredAccount.usedMessages() > 0;
-    }
-
-    public StreamMarkRegistry streamMarks() {
-        return streamMarks;
     }
 
     /** Returns the mutable set of listeners. Call on the topology's loop. */
@@ -512,7 +528,6 @@ public final class VirtualHost implements RoutingView {
 
     /** Starts the recovered queues once their dead-letter queues exist. Call on the start-up thread. */
     public void start(List<QueueProxy> recovered) {
-        histories.restore(recovered);
         applyRoutingRules();
         if (deadLetterQueues.isAnyMissing()) {
             home.loop().execute(() -> {
@@ -545,7 +560,7 @@ public final class VirtualHost implements RoutingView {
     public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
         AddressSettings before = settings.get();
         settings.publish(next);
-        histories.apply();
+        extensions.forEach(HostExtension::applySettings);
         if (!before.routing().equals(next.routing())) {
             rules.publish(next.routing().in(name));
             ruleApplier.apply();
@@ -626,11 +641,11 @@ public final class VirtualHost implements RoutingView {
         return rules.get();
     }
 
-    /** Creates what the routing rules and histories need, before any later change. Call once, from any thread. */
+    /** Creates what the routing rules and extensions need, before any later change. Call once, from any thread. */
     public void applyRoutingRules() {
         home.loop().execute(() -> {
             ruleApplier.apply();
-            histories.apply();
+            extensions.forEach(HostExtension::applySettings);
         });
     }
 

@@ -48,14 +48,14 @@ public final class VirtualHostDeletion {
         TopologyWriter topology = host.topology();
         return forEach(() -> host.table().queues(), proxy -> proxy.run(home, proxy.queue()::remove))
                 .thenCompose(_ -> host.xa().clear())
-                .thenCompose(_ -> forEach(host.clientSessions()::all, host.clientSessions()::end))
+                .thenCompose(_ -> awaitDurable())
+                .thenCompose(_ -> CompletableFuture.allOf(
+                        host.extensions().stream().map(HostExtension::delete).toArray(CompletableFuture<?>[]::new)))
                 .thenCompose(_ -> awaitDurable())
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),
                         each -> topology.publishRemoval(host.table().deleteExchange(each.name(), false))))
                 .thenCompose(_ -> forEach(() -> host.table().addresses(), topology.addresses()::remove))
-                .thenCompose(
-                        _ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
                 .thenCompose(_ -> forEach(() -> contexts,
                         context -> context.loop().execute(host.queueHost(context.loop().index())::close)))
                 .thenCompose(_ -> awaitDurable());
@@ -68,6 +68,11 @@ public final class VirtualHostDeletion {
     }
 
     private <T> CompletableFuture<?> forEach(Supplier<Collection<T>> items, Consumer<T> action) {
+        return forEach(home, items, action);
+    }
+
+    /** Applies an action on a loop, to a batch of the items per iteration. May be called from any thread. */
+    public static <T> CompletableFuture<?> forEach(Loop home, Supplier<Collection<T>> items, Consumer<T> action) {
         return BatchedLoopQuery.queryAll(home, items, BATCH_SIZE, item -> {
             action.accept(item);
             return null;

@@ -1,11 +1,9 @@
 package io.sluicemq.broker.recovery;
 
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.feature.stream.StreamStorage;
-import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
@@ -13,7 +11,6 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
-import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
@@ -40,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.agrona.collections.Long2LongHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -60,8 +58,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final RecoveredChunks chunks = new RecoveredChunks();
-    private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
-    private final Map<Long, RecoveredSession> sessions = new TreeMap<>();
+    private List<RecordReplayer> extensions;
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = DuplicateIdStore.forReplay(
             new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
@@ -73,12 +70,9 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
 
-    public JournalReplayer() {
-        this(AddressSettings.NONE);
-    }
-
     /** @param settings supply the message TTL of policies, which the journal does not record */
-    public JournalReplayer(AddressSettings settings) {
+    public JournalReplayer(AddressSettings settings, List<RecordReplayer> extensions) {
+        this.extensions = extensions;
         this.settings = settings;
     }
 
@@ -97,7 +91,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
                 return;
             }
-            switch (chunk.get()) {
+            byte chunkType = chunk.get();
+            switch (chunkType) {
                 case CheckpointChunkType.TOPOLOGY -> {
                     while (chunk.hasRemaining()) {
                         int length = chunk.getInt();
@@ -121,9 +116,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         keptSegments.add(chunk.getLong());
                     }
                 }
-                case CheckpointChunkType.LINK -> link(BridgeRecord.decode(chunk));
                 case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
-                case CheckpointChunkType.SESSION -> session(SessionRecord.decode(chunk));
                 case CheckpointChunkType.XA -> xa(XaRecord.decode(chunk));
                 case CheckpointChunkType.REPAIR -> {
                     int type = chunk.get();
@@ -131,7 +124,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
                 case CheckpointChunkType.RETIRED_ENTRIES ->
                     throw MalformedRecordException.ofUnreleasedBuild("record version 1");
-                default -> throw new MalformedRecordException("unknown checkpoint chunk type");
+                default -> replayerOf(each -> each.chunkType() == chunkType, "checkpoint chunk", chunkType)
+                        .replay(chunk, this);
             }
         });
     }
@@ -158,8 +152,6 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
-                case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
-                case JournalRecordType.SESSION -> session(SessionRecord.decode(payload));
                 case JournalRecordType.XA -> xa(XaRecord.decode(payload));
                 case JournalRecordType.TOPOLOGY -> {
                     TopologyRecord change = TopologyRecord.decode(payload);
@@ -167,7 +159,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         topology(change);
                     }
                 }
-                default -> throw new MalformedRecordException("unknown record type " + type);
+                default -> replayerOf(each -> each.recordType() == type, "record", type).replay(payload, this);
             }
         });
     }
@@ -200,7 +192,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    RecoveredChunks chunks() {
+    public RecoveredChunks chunks() {
         return chunks;
     }
 
@@ -225,8 +217,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         if (sequence != null && sequence.streamId() < 0) {
             throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
         } else if (sequence != null) {
-            marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
-            valuesOf(sequence.streamId()).put(SessionRecord.received(sequence.number()), 0L);
+            extensions.forEach(each -> each.onSequence(sequence));
             updates.removed(sequence.streamId(), sequence.number());
         }
         int count = MessageRecord.queueCount(payload);
@@ -295,50 +286,34 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    private void link(BridgeRecord record) throws MalformedRecordException {
-        switch (record) {
-            // A checkpoint named a negative stream ID in this way.
-            case BridgeRecord.Transfers transfers when transfers.link().startsWith(BridgeConsumerSpec.COPY_PREFIX) ->
-                throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
-            case BridgeRecord.Transfers transfers -> {
-                if (queues.get(transfers.queueId()) instanceof RecoveredQueue queue) {
-                    queue.messages().onTransfers(transfers);
-                }
+    private RecordReplayer replayerOf(Predicate<RecordReplayer> accepts, String kind, int type)
+            throws MalformedRecordException {
+        for (RecordReplayer each : extensions) {
+            if (accepts.test(each)) {
+                return each;
             }
-            case BridgeRecord.Mark mark -> {
-                highestQueueId = Math.max(highestQueueId, mark.streamId()); // streams and queues share their IDs
-                marks.merge(mark.streamId(), mark, (earlier, later) -> later.raisedTo(earlier.highWaterMark()));
-            }
-            case BridgeRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
         }
+        throw new MalformedRecordException("unknown " + kind + " type " + type);
     }
 
-    /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
-    public List<BridgeRecord.Mark> marks(String virtualHost) {
-        return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
+    /** Returns the replayer of an extension. */
+    public <T extends RecordReplayer> T extension(Class<T> type) {
+        return extensions.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();
     }
 
-    private void session(SessionRecord record) {
-        highestQueueId = Math.max(highestQueueId, record.id());
-        Map<String, Long> values = valuesOf(record.id());
-        switch (record) {
-            case SessionRecord.State state -> sessions.put(state.id(), new RecoveredSession(state, values));
-            case SessionRecord.Value value -> {
-                values.put(value.name(), value.value());
-                updates.removed(value.queueId(), value.position());
-            }
-            case SessionRecord.Removed removed -> values.remove(removed.name());
-            case SessionRecord.Ended ended -> sessions.remove(ended.id());
-        }
+    /** Keeps an ID from being used again. Queues and the records of extensions share their IDs. */
+    public void reserveId(long id) {
+        highestQueueId = Math.max(highestQueueId, id);
     }
 
-    private Map<String, Long> valuesOf(long sessionId) {
-        return sessions.get(sessionId) instanceof RecoveredSession session ? session.values() : new HashMap<>();
+    /** Returns the messages of a queue, or null if it is unknown or deleted. */
+    public @Nullable RecoveredMessages messagesOf(long queueId) {
+        return queues.get(queueId) instanceof RecoveredQueue queue ? queue.messages() : null;
     }
 
-    /** Returns a virtual host's resumable sessions, oldest first. */
-    public List<RecoveredSession> sessions(String virtualHost) {
-        return sessions.values().stream().filter(each -> each.state().host().equals(virtualHost)).toList();
+    /** Removes the message at a position from a queue, if both exist. */
+    public void remove(long queueId, long position) {
+        updates.removed(queueId, position);
     }
 
     private void xa(XaRecord record) {
@@ -452,7 +427,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return queues.values();
     }
 
-    Collection<String> hosts() {
+    public Collection<String> hosts() {
         return hosts.entrySet().stream()
                 .filter(each -> !placements.containsKey(each.getKey()))
                 .filter(each -> !each.getValue().queues().isEmpty() || !each.getValue().exchanges().isEmpty())
@@ -477,7 +452,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Discards the replayed definitions after the engine has restored them, so that deleting one frees its memory. */
     public void clear() {
         branches.clear();
-        sessions.clear();
+        extensions = List.of();
         duplicateIds = new DuplicateIdStore();
         hosts.clear();
         queues.clear();
@@ -488,11 +463,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return highestQueueId;
     }
 
-    int queueCount() {
+    public int queueCount() {
         return queues.size();
     }
 
-    long messageCount() {
+    public long messageCount() {
         return queues.values().stream().mapToLong(queue -> queue.messages().size()).sum();
     }
 }

@@ -22,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 public final class RepairPlan {
 
     private final JournalSalvage salvage;
+    private final Supplier<JournalReplayer> replayers;
     private final List<ByteBuffer> chunks = new ArrayList<>();
     private final List<String> findings;
     /** Why each new queue exists, by queue id. */
@@ -43,7 +45,8 @@ public final class RepairPlan {
 
     private record RebuiltBlock(IndexBlock block, long restored, long missing) {}
 
-    private RepairPlan(JournalSalvage salvage) {
+    private RepairPlan(JournalSalvage salvage, Supplier<JournalReplayer> replayers) {
+        this.replayers = replayers;
         this.salvage = salvage;
         this.findings = new ArrayList<>(salvage.findings());
     }
@@ -54,8 +57,9 @@ public final class RepairPlan {
      * @param virtualHost for new queues; null for the journal's only virtual host, or else "/"
      * @throws IOException if the journal is unreadable or contains records unknown to this version
      */
-    public static RepairPlan of(JournalSalvage salvage, @Nullable String virtualHost) throws IOException {
-        RepairPlan plan = new RepairPlan(salvage);
+    public static RepairPlan of(JournalSalvage salvage, Supplier<JournalReplayer> replayers,
+            @Nullable String virtualHost) throws IOException {
+        RepairPlan plan = new RepairPlan(salvage, replayers);
         try {
             if (salvage.hasGapAfter(0)) {
                 plan.adoptOrphans(virtualHost);
@@ -69,7 +73,7 @@ public final class RepairPlan {
     }
 
     private void adoptOrphans(@Nullable String virtualHost) throws IOException {
-        JournalReplayer replayer = new JournalReplayer();
+        JournalReplayer replayer = replayers.get();
         OrphanCollector orphans = new OrphanCollector(salvage, replayer);
         salvage.forEachCoveredRecord(orphans::trackTransactions);
         salvage.replay(List.of(), orphans);
@@ -94,7 +98,7 @@ public final class RepairPlan {
     }
 
     private void rebuildIndexBlocks() throws IOException {
-        JournalReplayer replayer = new JournalReplayer();
+        JournalReplayer replayer = replayers.get();
         salvage.replay(chunks, replayer);
         long nextQueueId = replayer.highestQueueId() + 1;
         for (IndexRebuilder.Rebuild each : IndexRebuilder.run(salvage, replayer)) {
@@ -147,7 +151,7 @@ public final class RepairPlan {
     }
 
     private void removeLost() throws IOException {
-        JournalReplayer replayer = new JournalReplayer();
+        JournalReplayer replayer = replayers.get();
         salvage.replay(chunks, replayer);
         addCorruptMessages(replayer);
         replayer.retainLive((position, payloadBytes) -> {});

@@ -196,14 +196,14 @@ final class ServerResumableSession implements ResumableSession {
                         session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);
                 return;
             } else if (existed) {
-                host.clientSessions().leave(queue);
+                host.extension(ClientSessionRegistry.class).leave(queue);
             }
             response.done(host.home().loop(), null);
         });
     }
 
     private void onHomeLoop(Consumer<ClientSessionRegistry> task) {
-        host.change(context.loop(), _ -> task.accept(host.clientSessions()));
+        host.change(context.loop(), _ -> task.accept(host.extension(ClientSessionRegistry.class)));
     }
 
     // ---- values
@@ -381,7 +381,7 @@ final class ServerResumableSession implements ResumableSession {
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
         Runnable close = () -> context.loop().send(home, () -> {
-            host.clientSessions().close(state, expiryMillis, will);
+            host.extension(ClientSessionRegistry.class).close(state, expiryMillis, will);
             home.send(context.loop(), done);
         });
         context.loop().execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));

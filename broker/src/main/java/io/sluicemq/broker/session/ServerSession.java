@@ -35,10 +35,9 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.link.BridgeSession;
-import io.sluicemq.broker.feature.link.SessionBridgeOperations;
 import io.sluicemq.broker.host.ClientSessionRegistry;
+import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.host.address.SessionAddressOperations;
 import io.sluicemq.broker.observe.metrics.ProtocolCounters;
@@ -47,6 +46,7 @@ import io.sluicemq.broker.resource.memory.UnsentMessageBudget;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.ServerXaSession;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -94,8 +94,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** See {@link SessionRegistry#openDetached}. */
     private boolean detached;
 
-    /** Null unless the connection is a link to another broker. */
-    private @Nullable SessionBridgeOperations links;
+    /** Created when the protocol first asks for them. */
+    private final List<HostExtension.SessionPart> parts = new ArrayList<>(0);
     /** Null for a local user and for an admin session. */
     private @Nullable ExternalLoginMonitor loginMonitor;
 
@@ -235,7 +235,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
         }
-        if (links != null) {
+        if (isLink()) {
             // A refusal would close the connection of all linked queues. The new channel's links are refused instead.
             budget.adjust(SessionBudget.CHANNEL_BYTES);
         } else if (budget.reserve(SessionBudget.CHANNEL_BYTES) instanceof BrokerError refusal) {
@@ -285,7 +285,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                 crossLoop(Callback.of(
                         opened -> callback.onSuccess(new ServerResumableSession(this, authorizer, opened)),
                         callback::onFailure)));
-        context.loop().send(host.home().loop(), () -> host.clientSessions().open(request));
+        context.loop().send(host.home().loop(), () -> host.extension(ClientSessionRegistry.class).open(request));
     }
 
     @Override
@@ -329,9 +329,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             requestClose(reason);
             return null;
         }
-        if (links != null) {
-            links.accessChanged();
-        }
+        parts.forEach(HostExtension.SessionPart::accessChanged);
         topology().revokeRoutes(List.copyOf(ownedQueues), addresses.temporaryTopics());
         return consumers.count() == 0 ? null : consumers.snapshot();
     }
@@ -350,17 +348,26 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return closed ? null : authorizer.read(queue);
     }
 
-    // ---- links to other brokers
+    // ---- extensions
 
     public boolean isLink() {
-        return links != null;
+        return parts.stream().anyMatch(BridgeOperations.class::isInstance);
     }
 
-    public BridgeOperations links(BridgeQueueRegistry queues) {
-        if (links == null) {
-            links = new SessionBridgeOperations(this, queues);
+    @Override
+    public <T> T extension(Class<T> type) {
+        for (int i = 0; i < parts.size(); i++) {
+            if (type.isInstance(parts.get(i))) {
+                return type.cast(parts.get(i));
+            }
         }
-        return links;
+        for (HostExtension extension : host.extensions()) {
+            if (extension.attach(type, this) instanceof HostExtension.SessionPart part) {
+                parts.add(part);
+                return type.cast(part);
+            }
+        }
+        throw new IllegalArgumentException("no extension offers " + type.getName());
     }
 
     // ---- closing
@@ -377,9 +384,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         }
         producers.alarm().close();
         registry.sessions().remove(this);
-        if (links != null) {
-            links.close();
-        }
+        parts.forEach(HostExtension.SessionPart::close);
         budget.close();
         loopTime.close();
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");

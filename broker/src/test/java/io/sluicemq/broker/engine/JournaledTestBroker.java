@@ -5,7 +5,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.Journal;

@@ -467,7 +467,7 @@ class StreamQueueTest {
             broker.disk.delete(each.name());
         }
         JournalSalvage salvage = JournalSalvage.scan(journal);
-        RepairPlan plan = RepairPlan.of(salvage, null);
+        RepairPlan plan = RepairPlan.of(salvage, Features::newReplayer, null);
         salvage.rewrite(plan.chunks(), Files.createDirectory(directory.resolve("originals")));
         try (Stream<Path> files = Files.list(journal)) {
             for (Path each : files.toList()) {

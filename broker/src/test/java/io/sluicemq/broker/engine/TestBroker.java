@@ -19,7 +19,6 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.sim.BackgroundJournal;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.engine.Features;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
@@ -17,7 +17,8 @@ class UnsupportedRecordTest {
 
     private static void assertRefused(int type, byte[] payload) {
         assertThatThrownBy(
-                () -> new JournalReplayer().record(4096, type, ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN)))
+                () -> Features.newReplayer().record(4096, type,
+                        ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN)))
                 .hasMessageContaining(MalformedRecordException.EXPORT_ADVICE);
     }
 
@@ -41,7 +42,7 @@ class UnsupportedRecordTest {
 
     @Test
     void shouldRefuseAQueueSectionOfVersion1() {
-        assertThatThrownBy(() -> new JournalReplayer().checkpoint(4096, ByteBuffer.allocate(16).put(0, (byte) 2)))
+        assertThatThrownBy(() -> Features.newReplayer().checkpoint(4096, ByteBuffer.allocate(16).put(0, (byte) 2)))
                 .hasMessageContaining(MalformedRecordException.EXPORT_ADVICE);
     }
 

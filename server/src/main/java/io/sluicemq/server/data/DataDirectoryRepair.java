@@ -1,7 +1,7 @@
 package io.sluicemq.server.data;
 
 import io.sluicemq.base.FileErrorFormatter;
-import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.recovery.RepairPlan;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.store.JournalInspector;
@@ -77,7 +77,8 @@ public final class DataDirectoryRepair {
         }
         if (DataDirectory.isFormatFileLost(data)) {
             DataDirectory.checkSupported(data, RecordVersion.CURRENT.number());
-            RepairPlan.of(JournalSalvage.scan(journal), virtualHost); // fails unless this version reads the journal
+            // This fails unless this version reads the journal.
+            RepairPlan.of(JournalSalvage.scan(journal), Features::newReplayer, virtualHost);
             out.println("CORRUPT " + DataDirectory.FORMAT_FILE + ": missing or invalid; "
                     + (dryRun ? "would be restored" : "restored"));
             if (dryRun) {
@@ -97,7 +98,7 @@ public final class DataDirectoryRepair {
 
     private boolean repair(boolean dryRun) throws IOException {
         JournalSalvage salvage = JournalSalvage.scan(journal);
-        RepairPlan plan = RepairPlan.of(salvage, virtualHost);
+        RepairPlan plan = RepairPlan.of(salvage, Features::newReplayer, virtualHost);
         if (plan.findings().isEmpty() && verify(journal, new PrintWriter(Writer.nullWriter()))) {
             out.println("The journal is intact and was not changed.");
             return true;
@@ -109,7 +110,7 @@ public final class DataDirectoryRepair {
     static boolean repairIfLossless(Path data, PrintWriter out) throws IOException {
         DataDirectoryRepair repair = new DataDirectoryRepair(data, null, out);
         JournalSalvage salvage = JournalSalvage.scan(repair.journal);
-        RepairPlan plan = RepairPlan.of(salvage, null);
+        RepairPlan plan = RepairPlan.of(salvage, Features::newReplayer, null);
         if (!plan.isLossless()) {
             return false;
         }
@@ -144,7 +145,7 @@ public final class DataDirectoryRepair {
     /** Returns whether the journal is intact, and prints only its problems. */
     static boolean verify(Path journal, PrintWriter problems) throws IOException {
         StringWriter output = new StringWriter();
-        boolean intact = JournalInspector.verify(journal, new JournalReplayer(), new PrintWriter(output));
+        boolean intact = JournalInspector.verify(journal, Features.newReplayer(), new PrintWriter(output));
         output.toString().lines()
                 .filter(line -> line.startsWith("CORRUPT") || line.startsWith("UNSUPPORTED"))
                 .forEach(problems::println);

@@ -4,7 +4,7 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ServerConfig;

@@ -1,11 +1,14 @@
 package io.sluicemq.broker.feature.link;
 
 import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.VirtualHost;
 import java.util.HashMap;
 import java.util.List;
@@ -16,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A virtual host's queues for the topics and replies of links. Owned by the host's home loop. */
 @LoopOwned
-public final class BridgeQueueRegistry {
+public final class BridgeQueueRegistry implements HostExtension {
 
     private final VirtualHost host;
     private final Map<String, BridgeQueue> queues = new HashMap<>();
@@ -25,6 +28,11 @@ public final class BridgeQueueRegistry {
     public BridgeQueueRegistry(VirtualHost host) {
         this.host = host;
         this.partitions = new PartitionRegistry(host);
+    }
+
+    @Override
+    public @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
+        return type == BridgeOperations.class ? new SessionBridgeOperations((BridgeSession) session, this) : null;
     }
 
     /** May be called from any loop. */

@@ -14,6 +14,7 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import java.util.HashMap;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens one session's watches, link consumers and inbound streams, and closes them with the session. */
 @LoopOwned
-public final class SessionBridgeOperations implements BridgeOperations {
+public final class SessionBridgeOperations implements BridgeOperations, HostExtension.SessionPart {
 
     /** Names are stored in journal records. */
     private static final int MAX_NAME_LENGTH = 1024;
@@ -202,11 +203,13 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     /** Cancels the link consumers whose user lost read permission. */
+    @Override
     public void accessChanged() {
         List.copyOf(resources).forEach(Resource::accessChanged);
         ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.reauthorize(name)));
     }
 
+    @Override
     public void close() {
         List.copyOf(resources).forEach(Resource::close);
         ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.detach(session, name)));

@@ -131,7 +131,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             }
         });
         Predicate<String> revoked = links.revokedUsers();
-        loop.send(host.home().loop(), () -> host.streamMarks().open(stream, session.user(), revoked, this, response));
+        loop.send(host.home().loop(),
+                () -> host.extension(StreamMarkRegistry.class).open(stream, session.user(), revoked, this, response));
     }
 
     @Override
@@ -278,7 +279,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             }
             stop("the link was closed", () -> {
                 if (stream != null) {
-                    loop.send(host.home().loop(), () -> host.streamMarks().close(stream, this, forgetMark));
+                    loop.send(host.home().loop(),
+                            () -> host.extension(StreamMarkRegistry.class).close(stream, this, forgetMark));
                 }
             });
         }

@@ -72,7 +72,7 @@ public final class HostExport implements VirtualHostStore.Export {
         this.home = host.home();
         this.pin = journal.pin((_, _) -> true);
         // If the freeze has ended, the snapshot reports that.
-        var _ = host.placement().whenIdle().thenCompose(_ -> host.histories().stop())
+        var _ = host.placement().whenIdle().thenCompose(_ -> host.stopExtensions())
                 .whenComplete((_, _) -> takeSnapshot());
     }
 

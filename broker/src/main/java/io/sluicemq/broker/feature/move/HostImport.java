@@ -15,7 +15,6 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.recovery.JournalReplayer;
-import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.Journal;
@@ -76,12 +75,12 @@ public final class HostImport implements VirtualHostStore.Import {
     private boolean closed;
 
     /** @param worker runs the steps whose duration grows with the size of the virtual host */
-    public HostImport(LoopContext context, Journal journal, ConcurrentCounter queueIds, AddressSettings settings,
+    public HostImport(LoopContext context, Journal journal, ConcurrentCounter queueIds, JournalReplayer state,
             BackgroundWorker worker, Installer installer) {
         this.context = context;
         this.journal = journal;
         this.queueIds = queueIds;
-        this.state = new JournalReplayer(settings);
+        this.state = state;
         state.begin(journal.records());
         this.worker = worker;
         this.installer = installer;

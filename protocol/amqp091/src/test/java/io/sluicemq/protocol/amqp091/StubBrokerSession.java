@@ -36,8 +36,8 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.journal.body.LoopBodyStore;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.ManualLoop;
@@ -437,6 +437,11 @@ final class StubBrokerSession
     public ConversionStore conversions() {
         return ((LoopBodyStore) bodies()).conversions(
                 new ResourceLedger(Resource.CONVERSION_MEMORY, 32 << 20).share(Holder.virtualHost("/")));
+    }
+
+    @Override
+    public <T> T extension(Class<T> type) {
+        throw new IllegalArgumentException(type.getName());
     }
 
     @Override

@@ -20,7 +20,7 @@ import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.protocol.common.address.JmsDestination;

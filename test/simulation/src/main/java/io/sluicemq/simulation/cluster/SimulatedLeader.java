@@ -1,7 +1,7 @@
 package io.sluicemq.simulation.cluster;
 
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import io.sluicemq.store.JournalOptions;

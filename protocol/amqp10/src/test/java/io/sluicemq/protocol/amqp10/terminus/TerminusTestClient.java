@@ -22,7 +22,7 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.BrokerEngine;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.store.JournalOptions;

@@ -1,5 +1,6 @@
-package io.sluicemq.broker.recovery;
+package io.sluicemq.broker.engine;
 
+import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.Journal;
@@ -39,7 +40,7 @@ public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) im
     public static RecoveredBrokerState open(
             Disk disk, JournalOptions options, JournalWorkerScheduler workers, UUID newId, AddressSettings settings)
             throws IOException {
-        JournalReplayer recovery = new JournalReplayer(settings);
+        JournalReplayer recovery = Features.newReplayer(settings);
         try {
             Journal journal = Journal.open(disk, options, workers, recovery, newId);
             recovery.chunks().moveTo(journal);

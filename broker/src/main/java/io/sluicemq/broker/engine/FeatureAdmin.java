@@ -1,0 +1,35 @@
+package io.sluicemq.broker.engine;
+
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.broker.admin.AdminMessageFactory;
+import io.sluicemq.broker.admin.EngineAdmin;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.host.ClientSessionRegistry;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.session.SessionRegistry;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Completes the admin API with the operations of the features. Immutable; may be called from any thread. */
+final class FeatureAdmin extends EngineAdmin {
+
+    FeatureAdmin(
+            Broker engine, Map<String, VirtualHost> hosts, Predicate<String> served, LoopContext[] contexts,
+            SessionRegistry[] sessions, AdminMessageFactory messageFactory,
+            @Nullable Function<String, @Nullable MessageFilter> filters) {
+        super(engine, hosts, served, contexts, sessions, messageFactory, filters);
+    }
+
+    @Override
+    public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
+            boolean dryRun) {
+        VirtualHost host = host(virtualHost);
+        return host.placement()
+                .whileActive(() -> host.extension(ClientSessionRegistry.class).endIdle(user, idle, dryRun));
+    }
+}

@@ -1,0 +1,40 @@
+package io.sluicemq.broker.engine;
+
+import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
+import io.sluicemq.broker.host.ClientSessionRegistry;
+import io.sluicemq.broker.host.HostExtension;
+import io.sluicemq.broker.host.LinkReplayer;
+import io.sluicemq.broker.host.SessionReplayer;
+import io.sluicemq.broker.host.StreamMarkRegistry;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.session.WillPublisher;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.util.List;
+
+/** Lists what the features add to the core. */
+public final class Features {
+    private Features() {}
+
+    /** Returns a replayer that knows the records of every feature, for the tools that read a journal offline. */
+    public static JournalReplayer newReplayer() {
+        return newReplayer(AddressSettings.NONE);
+    }
+
+    /** @param settings supply the message TTL of policies, which the journal does not record */
+    static JournalReplayer newReplayer(AddressSettings settings) {
+        return new JournalReplayer(settings, List.of(new SessionReplayer(), new LinkReplayer()));
+    }
+
+    /** @param sessions those of the host's home loop */
+    static List<HostExtension> extensionsOf(VirtualHost host, SessionRegistry sessions) {
+        return List.of(
+                new ClientSessionRegistry(host,
+                        (user, clientId, will, done) -> new WillPublisher(sessions, host, user, clientId, done)
+                                .publish(will)),
+                new StreamMarkRegistry(host),
+                new BridgeQueueRegistry(host),
+                host.histories());
+    }
+}

@@ -1,0 +1,67 @@
+package io.sluicemq.broker.host;
+
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.recovery.RecordReplayer;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A feature's state in one virtual host. The engine creates the extensions of each host, and the core calls them at
+ * the points below without knowing them. A feature with journal records also supplies a {@link RecordReplayer}. The
+ * engine serves a feature's part of the admin API through {@link VirtualHost#extension}.
+ *
+ * <p>Methods run on the host's home loop unless they state otherwise.
+ */
+public interface HostExtension {
+
+    /** The operations that an extension offers to one session. Owned by the session's loop. */
+    interface SessionPart {
+        /** The user's permissions may have changed. */
+        default void accessChanged() {}
+
+        /** The session is closing, and has yet to close its producers and consumers. */
+        default void close() {}
+    }
+
+    /** Receives the records of a checkpoint. */
+    interface CheckpointSink {
+        /** @param chunkType the extension's {@link RecordReplayer#chunkType} */
+        void add(byte chunkType, byte[] record);
+    }
+
+    /** Restores a recovered or imported host, before any loop uses it. Runs on the thread that builds the host. */
+    default void restore(JournalReplayer state, List<QueueProxy> queues) {}
+
+    /** Follows {@link #restore}, once the journal accepts records and the queues have been told to start. */
+    default void onRecovered() {}
+
+    /** Follows the host's settings. Runs when they change, and once before the host's queues start. */
+    default void applySettings() {}
+
+    /** The host was frozen for a move, during which it must not change, and is active again. */
+    default void onUnfrozen() {}
+
+    /** Adds the records from which {@link #restore} rebuilds the state, to a checkpoint or an export. */
+    default void checkpoint(CheckpointSink out) {}
+
+    /** Writes what is buffered, before the last checkpoint or an export. May be called from any thread. */
+    default CompletableFuture<?> stop() {
+        return CompletableFuture.completedFuture(null);
+    }
+
+    /** Journals the removal of the state of a host whose queues are deleted. May be called from any thread. */
+    default CompletableFuture<?> delete() {
+        return CompletableFuture.completedFuture(null);
+    }
+
+    /**
+     * Creates the part of a session that implements {@code type}, or returns null if this extension has none. Runs on
+     * the session's loop, when the session first asks for {@link BrokerSession#extension}.
+     */
+    default @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
+        return null;
+    }
+}

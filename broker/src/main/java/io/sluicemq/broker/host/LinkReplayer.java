@@ -1,0 +1,59 @@
+package io.sluicemq.broker.host;
+
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
+import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.recovery.RecordReplayer;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Replays the high-water marks of inbound links, and the numbered messages of outbound ones. */
+public final class LinkReplayer implements RecordReplayer {
+    private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
+
+    @Override
+    public int recordType() {
+        return JournalRecordType.LINK;
+    }
+
+    @Override
+    public byte chunkType() {
+        return CheckpointChunkType.LINK;
+    }
+
+    @Override
+    public void replay(ByteBuffer record, JournalReplayer core) throws MalformedRecordException {
+        switch (BridgeRecord.decode(record)) {
+            // A checkpoint named a negative stream ID in this way.
+            case BridgeRecord.Transfers transfers when transfers.link().startsWith(BridgeConsumerSpec.COPY_PREFIX) ->
+                throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
+            case BridgeRecord.Transfers transfers -> {
+                if (core.messagesOf(transfers.queueId()) instanceof RecoveredMessages messages) {
+                    messages.onTransfers(transfers);
+                }
+            }
+            case BridgeRecord.Mark mark -> {
+                core.reserveId(mark.streamId());
+                marks.merge(mark.streamId(), mark, (earlier, later) -> later.raisedTo(earlier.highWaterMark()));
+            }
+            case BridgeRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
+        }
+    }
+
+    /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
+    public List<BridgeRecord.Mark> marks(String virtualHost) {
+        return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
+    }
+
+    @Override
+    public void onSequence(StreamSequence sequence) {
+        marks.computeIfPresent(sequence.streamId(), (_, mark) -> mark.raisedTo(sequence.number()));
+    }
+}
