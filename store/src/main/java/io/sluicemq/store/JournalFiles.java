@@ -25,15 +25,17 @@ public final class JournalFiles {
         return SegmentHeader.fileName(number) + CheckpointFile.TEMP_SUFFIX;
     }
 
-    /** Returns the length of a prefix that the journal will never overwrite: a segment's intact records. */
-    public static long immutableBytes(DiskFile file, String directory) throws IOException {
+    /** Makes a prefix durable that the journal will never overwrite, a segment's intact records, and returns its length. */
+    public static long syncImmutablePrefix(DiskFile file, String directory) throws IOException {
         SegmentHeader header = isSegment(file.name()) ? SegmentHeader.readIfIntact(file, directory) : null;
         if (header == null) {
+            file.sync();
             return file.sizeBytes();
         }
         JournalSegment segment = new JournalSegment(header.start(), header.start() + file.sizeBytes());
         SegmentScanner scanner = new SegmentScanner(file, segment, SegmentHeader.maskOf(header.journalId()), 0);
         while (scanner.next() == SegmentScanner.ScanResult.RECORD) {}
+        UnprovenRange.of(segment, scanner).makeDurable(file, SegmentHeader.maskOf(header.journalId()), 0);
         return Math.min(scanner.endPosition(), segment.end) - segment.start;
     }
 }

@@ -29,6 +29,8 @@ final class JournalRecovery {
     private final List<String> leftovers = new ArrayList<>();
     private final List<String> corruptCheckpoints = new ArrayList<>();
     private final List<CheckpointFile> checkpoints = new ArrayList<>();
+    /** One range for the last segment, preceded by one for the previous segment if the last one has no records. */
+    private final List<UnprovenRange> unproven = new ArrayList<>();
     private @Nullable UUID journalId;
     private @Nullable JournalSegment last;
     private @Nullable JournalSegment spare;
@@ -209,12 +211,12 @@ final class JournalRecovery {
             while (true) {
                 switch (scanner.next()) {
                     case SEAL -> {
-                        scannedBytes += scanner.endPosition() - from;
+                        onScanned(segment, scanner, from);
                         progress(segment.end - scanner.position());
                         return scanner.payload().getLong();
                     }
                     case NONE -> {
-                        scannedBytes += scanner.position() - from;
+                        onScanned(segment, scanner, from);
                         endAt(segment, scanner, index);
                         return -1;
                     }
@@ -224,10 +226,17 @@ final class JournalRecovery {
         }
     }
 
+    private void onScanned(JournalSegment segment, SegmentScanner scanner, long from) {
+        scannedBytes += scanner.endPosition() - from;
+        if (scanner.endPosition() > segment.firstRecord()) {
+            unproven.clear(); // a segment is written only after the sync of all earlier ones
+        }
+        unproven.add(UnprovenRange.of(segment, scanner));
+    }
+
     private void visit(SegmentScanner scanner, long snapshot) {
         progress(JournalRecordFormat.aligned(JournalRecordFormat.HEADER_BYTES + scanner.payloadBytes()));
-        if (scanner.replay(visitor, snapshot)) {
-        }
+        scanner.replay(visitor, snapshot);
     }
 
     private void endAt(JournalSegment segment, SegmentScanner scanner, int index) throws IOException {
@@ -266,7 +275,7 @@ final class JournalRecovery {
         return new CorruptJournalException(disk.location(), file, offset, detail);
     }
 
-    /** Deletes temporary files and truncates a torn tail, or creates the first segment. */
+    /** Deletes temporary files and makes the recovered records durable, or creates the first segment. */
     void prepare(JournalOptions options, UUID newId) throws IOException {
         for (String name : leftovers) {
             disk.delete(name);
@@ -278,22 +287,18 @@ final class JournalRecovery {
             segments.add(last);
             end = last.firstRecord();
         } else {
-            truncateTail(last());
+            makeTailDurable();
             last = extendLastSegment(last());
         }
         disk.syncDirectory();
     }
 
-    /**
-     * Zeroes the torn tail so that no stale bytes follow new records. Always syncs, because after a process crash the
-     * recovered data may exist only in the page cache.
-     */
-    private void truncateTail(JournalSegment last) throws IOException {
-        try (DiskFile file = disk.open(last.fileName())) {
-            if (bytesToErase > 0) {
-                file.allocateZeros(end - last.start, bytesToErase);
+    /** Also zeroes the torn tail, so that no stale bytes follow new records. */
+    private void makeTailDurable() throws IOException {
+        for (UnprovenRange range : unproven) {
+            try (DiskFile file = disk.open(range.segment().fileName())) {
+                range.makeDurable(file, SegmentHeader.maskOf(journalId()), range.segment() == last ? bytesToErase : 0);
             }
-            file.sync();
         }
     }
 

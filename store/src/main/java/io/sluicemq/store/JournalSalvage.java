@@ -307,6 +307,8 @@ public final class JournalSalvage {
                 try (DiskFile original = disk.openReadOnly(each.segment.fileName())) {
                     replace(original.name(), originals, file -> each.writeRepaired(original, file, next));
                 }
+            } else if (later == null || Objects.requireNonNull(segments.get(later)).isEmpty()) {
+                each.makeDurable(disk);
             }
         }
         disk.syncDirectory();

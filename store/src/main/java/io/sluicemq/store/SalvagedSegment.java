@@ -29,6 +29,8 @@ final class SalvagedSegment {
     /** The start of the next segment according to the seal. */
     long next = UNSEALED;
 
+    private long provenSynced;
+
     private SalvagedSegment(JournalSegment segment, UUID journalId) {
         this.segment = segment;
         this.journalId = journalId;
@@ -49,6 +51,7 @@ final class SalvagedSegment {
         while (true) {
             SegmentScanner.ScanResult found = scanner.next();
             dataEnd = scanner.position();
+            provenSynced = scanner.provenSynced();
             if (found == SegmentScanner.ScanResult.SEAL) {
                 next = scanner.payload().getLong();
                 return;
@@ -83,6 +86,14 @@ final class SalvagedSegment {
                     throw new IOException(segment.fileName() + " changed between two reads; check the disk");
                 }
             }
+        }
+    }
+
+    /** Makes sure that the device has a sealed segment without holes, which the repaired journal keeps as it is. */
+    void makeDurable(Disk disk) throws IOException {
+        try (DiskFile file = disk.open(segment.fileName())) {
+            new UnprovenRange(segment, provenSynced, dataEnd + JournalRecordFormat.SEAL_BYTES)
+                    .makeDurable(file, SegmentHeader.maskOf(journalId), 0);
         }
     }
 

@@ -41,6 +41,7 @@ final class SegmentScanner {
     private long next;
     private long position;
     private int length;
+    private long provenSynced;
     /** Created lazily. */
     private @Nullable RangeChecksums sums;
     /** Read lazily. */
@@ -53,6 +54,7 @@ final class SegmentScanner {
         this.next = Math.max(from, segment.firstRecord());
         this.windowStart = next;
         this.position = next;
+        this.provenSynced = next;
     }
 
     private static ByteBuffer buffer(int bytes) {
@@ -70,6 +72,7 @@ final class SegmentScanner {
             return ScanResult.NONE;
         }
         next = position + JournalRecordFormat.aligned(length);
+        provenSynced = Math.max(provenSynced, syncedBefore());
         return type() == JournalRecordFormat.SEAL ? ScanResult.SEAL : ScanResult.RECORD;
     }
 
@@ -224,6 +227,11 @@ final class SegmentScanner {
     /** Returns the synced position at the time the record was written, or -1 if unknown. */
     long syncedBefore() {
         return JournalRecordFormat.syncedBefore(window, offset(), position);
+    }
+
+    /** The record boundary up to which the records so far prove a successful sync; at least the start of the scan. */
+    long provenSynced() {
+        return provenSynced;
     }
 
     private int offset() {

@@ -65,6 +65,12 @@ public final class HighWaterMark implements Closeable {
         }
     }
 
+    /** Makes the record durable as it was read. If the sync of {@link #lower} failed, the device has a higher index. */
+    synchronized void rewrite() throws IOException {
+        write();
+        sync();
+    }
+
     /** Records the term and vote that Ratis has stored; {@code votedFor} is empty if there was no vote. */
     public synchronized void recordVote(long newTerm, String votedFor) throws IOException {
         if (permits(newTerm, votedFor) && (newTerm != term || votedFor.hashCode() != vote)) {

@@ -135,6 +135,7 @@ public final class RaftDirectory {
             throw new CorruptMemberException(
                     current, "is intact up to entry " + last + ", but " + highWater.index() + " was acknowledged");
         }
+        highWater.rewrite();
         // Raft §7: a snapshot supersedes a log that ends before it or conflicts with it.
         if (diverges || next <= marker.index()) {
             highWater.lower(marker.index());
@@ -142,7 +143,7 @@ public final class RaftDirectory {
                 Files.delete(segment.path());
             }
         } else if (tail != null) {
-            segments.getLast().truncate(tail);
+            segments.getLast().truncate(tail, highWater.index());
         }
     }
 

@@ -2,6 +2,8 @@ package io.sluicemq.cluster.storage;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -17,6 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
+import org.apache.ratis.thirdparty.com.google.protobuf.CodedOutputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 
 /**
@@ -93,14 +96,26 @@ record RaftSegmentFile(Path path, long first, long last) {
         }
     }
 
-    /** Truncates the file after its intact entries and syncs them, as Ratis treats all loaded entries as synced. */
-    void truncate(Content content) throws IOException {
+    /**
+     * Truncates the file after its intact entries and makes them durable, as Ratis treats all loaded entries as synced.
+     *
+     * @param syncedIndex the entries after it are written again, because their sync may have failed
+     */
+    void truncate(Content content, long syncedIndex) throws IOException {
         if (content.entries().isEmpty()) {
             Files.delete(path);
             return;
         }
-        try (FileChannel file = FileChannel.open(path, StandardOpenOption.WRITE)) {
-            file.truncate(content.bytes()).force(true);
+        long unproven = content.entries().stream()
+                .filter(entry -> entry.getIndex() > syncedIndex)
+                .mapToLong(entry -> CodedOutputStream.computeMessageSizeNoTag(entry) + Integer.BYTES)
+                .sum();
+        try (FileChannel channel = FileChannel.open(path, StandardOpenOption.WRITE);
+                DiskFile file = new FileSystemDisk(path.resolveSibling(".")).open(path.getFileName().toString())) {
+            channel.truncate(content.bytes());
+            long from = Math.max(0, content.bytes() - unproven - HEADER.length);
+            file.rewrite(from, content.bytes() - from, 0);
+            channel.force(true);
         }
         if (last >= 0 && last != content.entries().getLast().getIndex()) {
             // Ratis was stopped between truncating a closed segment and renaming it.

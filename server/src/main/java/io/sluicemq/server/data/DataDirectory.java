@@ -136,6 +136,7 @@ public final class DataDirectory implements AutoCloseable {
             if (!initialized && !checkFormat(path)) {
                 writeFormat(path);
             }
+            DurableFiles.sync(path); // the previous owner may have replaced a file, and failed before it synced the name
             return directory;
         } catch (Throwable e) {
             directory.close();

@@ -8,6 +8,9 @@ import java.util.List;
  *
  * <p>After a crash, a file holds all data written before its last {@link DiskFile#sync} and any subset of later writes.
  * The directory reflects the last {@link #syncDirectory} and any prefix of later changes.
+ *
+ * <p>A failed sync breaks this rule. Its data stays readable, also for later processes, but no later sync makes it
+ * durable. Whoever builds on data that no successful sync is known to cover must {@link DiskFile#rewrite} it.
  */
 public interface Disk {
 

@@ -52,6 +52,17 @@ public interface DiskFile extends Closeable {
         allocateZeros(offset, lengthBytes);
     }
 
+    /**
+     * Writes {@code keptBytes} again as they read now, and zeros to the {@code erasedBytes} after them, so that the next
+     * {@link #sync} covers both even if an earlier one failed. Erased bytes read as zeros only once the device has them.
+     * The range must exist, and nothing else may write to the file meanwhile. The default suits a file without a cache.
+     */
+    default void rewrite(long offset, long keptBytes, long erasedBytes) throws IOException {
+        if (erasedBytes > 0) {
+            allocateZeros(offset + keptBytes, erasedBytes);
+        }
+    }
+
     /** Blocks until all earlier writes are durable. */
     void sync() throws IOException;
 }

@@ -1,6 +1,8 @@
 package io.sluicemq.store.disk;
 
 import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -8,6 +10,7 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -29,6 +32,9 @@ public final class FileSystemDisk implements Disk {
 
     private static final int WRITEBACK_BYTES = 512 << 10;
     private static final int PAGE_BYTES = 64 << 10; // the largest in common use
+
+    /** A multiple of every block size, and of the size of the folios that a direct write evicts as a whole. */
+    private static final int REWRITE_BYTES = 4 << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(FileSystemDisk.class);
 
@@ -160,6 +166,23 @@ public final class FileSystemDisk implements Disk {
         return full ? new DiskFullException("no space left in " + directory, e) : e;
     }
 
+    /** Opens a file so that it bypasses the page cache, if the file system supports that. */
+    private FileChannel openDirect(String name, StandardOpenOption mode) throws IOException {
+        try {
+            // A direct reference to this class causes a compiler warning that cannot be suppressed.
+            Object option = Class.forName("com.sun.nio.file.ExtendedOpenOption").getField("DIRECT").get(null);
+            return FileChannel.open(directory.resolve(name), mode, (OpenOption) option);
+        } catch (IOException | UnsupportedOperationException | ReflectiveOperationException e) {
+            LOG.debug("{} does not support direct I/O: {}", directory, e.toString());
+            return FileChannel.open(directory.resolve(name), mode);
+        }
+    }
+
+    /** The alignment that direct I/O requires. */
+    private int blockBytes() throws IOException {
+        return (int) Files.getFileStore(directory).getBlockSize();
+    }
+
     private final class OpenFile implements DiskFile {
 
         private final String name;
@@ -182,10 +205,14 @@ public final class FileSystemDisk implements Disk {
 
         @Override
         public void write(ByteBuffer source, long offset) throws IOException {
+            write(channel, source, offset);
+        }
+
+        private void write(FileChannel target, ByteBuffer source, long offset) throws IOException {
             long at = offset;
             try {
                 while (source.hasRemaining()) {
-                    at += channel.write(source, at);
+                    at += target.write(source, at);
                 }
             } catch (IOException e) {
                 throw translate(e, source.remaining());
@@ -237,6 +264,31 @@ public final class FileSystemDisk implements Disk {
         public void reserve(long offset, long lengthBytes) throws IOException {
             if (!LinuxFileCalls.tryAllocate(directory.resolve(name), offset, lengthBytes)) {
                 allocateZeros(offset, lengthBytes); // also reports a full disk
+            }
+        }
+
+        /** A direct write that fails leaves nothing in the cache that the device lacks. */
+        @Override
+        public void rewrite(long offset, long keptBytes, long erasedBytes) throws IOException {
+            int block = blockBytes();
+            long erasedFrom = offset + keptBytes;
+            long erasedTo = erasedFrom + erasedBytes;
+            long at = offset - offset % block;
+            long end = Math.min(Math.ceilDiv(erasedTo, block) * block, sizeBytes());
+            try (Arena arena = Arena.ofConfined(); FileChannel direct = openDirect(name, StandardOpenOption.WRITE)) {
+                MemorySegment memory = arena.allocate(Math.clamp(end - at, 0, REWRITE_BYTES), block);
+                while (at < end) {
+                    int bytes = (int) Math.min(end - at, REWRITE_BYTES - at % REWRITE_BYTES);
+                    int zerosFrom = Math.clamp(erasedFrom - at, 0, bytes);
+                    int zerosTo = Math.clamp(erasedTo - at, 0, bytes);
+                    ByteBuffer part = memory.fill((byte) 0).asByteBuffer();
+                    read(part.slice(0, zerosFrom), at);
+                    read(part.slice(zerosTo, bytes - zerosTo), at + zerosTo);
+                    int aligned = bytes - bytes % block; // less only at the end of the file
+                    write(direct, part.slice(0, aligned), at);
+                    write(part.slice(aligned, bytes - aligned), at + aligned);
+                    at += bytes;
+                }
             }
         }
 

@@ -42,10 +42,9 @@ final class ReplicaFile {
     /** Syncs and describes a file that a single broker wrote. */
     static ReplicaMarker.FileState adopt(Disk disk, long id, String name) throws IOException {
         try (DiskFile file = disk.open(name)) {
-            long immutable = JournalFiles.immutableBytes(file, disk.location());
+            long immutable = JournalFiles.syncImmutablePrefix(file, disk.location());
             CRC32C crc = new CRC32C();
             update(crc, file, 0, immutable);
-            file.sync();
             long size = file.sizeBytes();
             return new ReplicaMarker.FileState(id, name, size, size, immutable, (int) crc.getValue());
         }
@@ -82,9 +81,12 @@ final class ReplicaFile {
         }
     }
 
-    /** Extends a file sparsely. Preallocation would write every byte once more, and no confirm awaits these syncs. */
-    static void extend(DiskFile file, long size) throws IOException {
-        if (file.sizeBytes() < size) {
+    /**
+     * Extends a file sparsely. Preallocation would write every byte once more, and no confirm awaits these syncs. The
+     * file's apparent size is ignored, because after a failed sync the device may have a smaller one.
+     */
+    static void extend(DiskFile file, long knownSize, long size) throws IOException {
+        if (knownSize < size) {
             file.allocateZeros(size - 1, 1);
         }
     }
@@ -130,8 +132,8 @@ final class ReplicaFile {
         if (offset < size) {
             writable().allocateZeros(offset, Math.min(length, size - offset));
         }
+        extend(writable(), size, offset + length);
         size = Math.max(size, offset + length);
-        extend(writable(), size);
     }
 
     boolean isOpen() {

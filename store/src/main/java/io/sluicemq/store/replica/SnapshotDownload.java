@@ -66,12 +66,14 @@ final class SnapshotDownload {
             }
             synchronized (directory) {
                 requireActive();
-                ReplicaFile.extend(file, wanted.size());
+                ReplicaFile.extend(file, wanted.written(), wanted.size());
             }
+            progress.remove(wanted.id()); // after a failed sync or checksum, the next attempt must write the bytes again
             file.sync();
-            return ReplicaFile.load(disk, wanted, name);
+            ReplicaFile copy = ReplicaFile.load(disk, wanted, name);
+            progress.put(wanted.id(), wanted.immutable());
+            return copy;
         } catch (CorruptReplicaException e) {
-            progress.remove(wanted.id());
             throw new IOException("the copy of " + wanted.name() + " does not match its checksum", e);
         }
     }

@@ -6,11 +6,14 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class FileSystemDiskTest {
 
@@ -40,6 +43,19 @@ class FileSystemDiskTest {
         assertThat(file).hasSize(4096);
         assertThat(LinuxFileCalls.tryStartWriteback(file, -1, 4096)).as("invalid range").isFalse();
         assertThat(LinuxFileCalls.tryStartWriteback(file, 0, 4096)).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"0, 0, 0", "4096, 16, 0", "5000, 100, 7", "8, 4500000, 20000", "100, 4000000, 999901"})
+    void shouldRewriteARangeWithoutChangingItsSurroundings(int offset, int kept, int erased) throws IOException {
+        byte[] bytes = new byte[5_000_001];
+        new Random(1).nextBytes(bytes);
+        try (DiskFile file = new FileSystemDisk(directory).create("segment")) {
+            file.write(ByteBuffer.wrap(bytes), 0);
+            file.rewrite(offset, kept, erased);
+        }
+        Arrays.fill(bytes, offset + kept, offset + kept + erased, (byte) 0);
+        assertThat(Arrays.mismatch(Files.readAllBytes(directory.resolve("segment")), bytes)).isEqualTo(-1);
     }
 
     @Test

@@ -225,6 +225,40 @@ class ReplicaTest {
     }
 
     @Test
+    void shouldDownloadAFileAgainAfterItsSyncFailed() throws IOException {
+        byte[] content = writeFile(100);
+        Node joiner = new Node();
+        joiner.files.failSync(1);
+        assertThatThrownBy(() -> joiner.replica.install(node.replica.openSnapshot())).isInstanceOf(IOException.class);
+        joiner.replica.install(node.replica.openSnapshot());
+
+        joiner.files.crash(new SplittableRandom(1), SimulatedDisk.Loss.ALL);
+        joiner.open();
+
+        assertThat(joiner.files.content(FILE)).isEqualTo(content);
+    }
+
+    @Test
+    void shouldKeepEntriesThatAreReplayedAfterAFailedSync() throws IOException {
+        epoch.disk().create(TEMP);
+        int marker = (int) node.replica.flush().index();
+        epoch.disk().open(TEMP).allocateZeros(0, 4);
+        epoch.disk().open(TEMP).write(ByteBuffer.wrap(new byte[] {1, 2}), 0);
+        node.files.failSync(1);
+        assertThatThrownBy(node.replica::flush).isInstanceOf(IOException.class);
+        node.open();
+        for (int index = marker + 1; index < log.size(); index++) {
+            node.replica.apply(1, index, ByteBuffer.wrap(log.get(index)));
+        }
+        node.replica.flush();
+
+        node.files.crash(new SplittableRandom(1), SimulatedDisk.Loss.ALL);
+        node.open();
+
+        assertThat(node.files.content(node.files.list().getFirst().name())).containsExactly(1, 2, 0, 0);
+    }
+
+    @Test
     void shouldRejectACorruptDownloadAndAcceptTheNext() throws IOException {
         byte[] content = writeFile(100);
         Node joiner = new Node();

@@ -15,7 +15,8 @@ import java.util.random.RandomGenerator;
 
 /**
  * A thread-safe in-memory disk with fault injection. A {@link #crash} keeps or loses each unsynced sector
- * independently, and keeps a prefix of the unsynced directory changes.
+ * independently, and keeps a prefix of the unsynced directory changes. As on Linux, the data of a failed sync stays
+ * readable until the power fails, but no later sync writes it.
  *
  * <p>{@code files} is the state visible to the process; {@code onDisk} and the pending lists determine the state after
  * a crash.
@@ -29,7 +30,7 @@ public final class SimulatedDisk implements Disk {
     public enum Loss {
         /** Nothing. */
         ALL,
-        /** All of them, as when only the process is killed. */
+        /** All of them, because only the process is killed. They stay in the cache, and are not durable yet. */
         NONE,
         /** A prefix in write order, ending at a sector boundary. */
         SUFFIX,
@@ -84,7 +85,7 @@ public final class SimulatedDisk implements Disk {
         capacityBytes = bytes;
     }
 
-    /** Fails the {@code n}-th next sync, counting from 1. The sync may persist any subset of the data. */
+    /** Fails the {@code n}-th next sync, counting from 1. The sync persists either none or half of its writes. */
     public synchronized void failSync(int n) {
         failSyncAt = syncs + n;
     }
@@ -112,23 +113,22 @@ public final class SimulatedDisk implements Disk {
         return files.values().stream().mapToLong(each -> each.seen.length).sum();
     }
 
-    /** Simulates a power cycle, invalidating all open files. */
+    /** Simulates a power cycle or, with {@link Loss#NONE}, the end of the process. Invalidates all open files. */
     public synchronized void crash(RandomGenerator random, Loss loss) {
         epoch++;
-        int kept = switch (loss) {
-            case ALL -> 0;
-            case NONE -> pendingNames.size();
-            case SUFFIX, ANY -> random.nextInt(pendingNames.size() + 1);
-        };
+        failSyncAt = Long.MAX_VALUE;
+        failWriteAt = Long.MAX_VALUE;
+        failReads = false;
+        if (loss == Loss.NONE) {
+            return;
+        }
+        int kept = loss == Loss.ALL ? 0 : random.nextInt(pendingNames.size() + 1);
         pendingNames.subList(0, kept).forEach(Runnable::run);
         pendingNames.clear();
         files = new TreeMap<>(onDisk);
         for (Content content : files.values()) {
             crash(content, random, loss);
         }
-        failSyncAt = Long.MAX_VALUE;
-        failWriteAt = Long.MAX_VALUE;
-        failReads = false;
     }
 
     private static void crash(Content content, RandomGenerator random, Loss loss) {
@@ -327,17 +327,35 @@ public final class SimulatedDisk implements Disk {
             write(ByteBuffer.allocate((int) lengthBytes), offset);
         }
 
+        /** As a direct write does, this first flushes the cache. A failure changes nothing. */
         @Override
-        public void sync() throws IOException {
+        public void rewrite(long offset, long keptBytes, long erasedBytes) throws IOException {
             synchronized (SimulatedDisk.this) {
-                check();
-                if (++syncs == failSyncAt) {
-                    throw new IOException("simulated failure of a sync");
-                }
+                ByteBuffer bytes = ByteBuffer.allocate((int) (keptBytes + erasedBytes));
+                bytes.put(0, content.seen, (int) offset, (int) Math.min(keptBytes, content.seen.length - offset));
+                write(bytes, offset);
                 for (Write write : content.pending) {
                     content.synced = written(content.synced, write.offset, write.bytes);
                 }
                 content.pending.clear();
+            }
+        }
+
+        @Override
+        public void sync() throws IOException {
+            synchronized (SimulatedDisk.this) {
+                check();
+                boolean fails = ++syncs == failSyncAt;
+                for (int i = 0; i < content.pending.size(); i++) {
+                    if (!fails || i % 2 == 1 && syncs % 2 == 1) {
+                        Write write = content.pending.get(i);
+                        content.synced = written(content.synced, write.offset, write.bytes);
+                    }
+                }
+                content.pending.clear();
+                if (fails) {
+                    throw new IOException("simulated failure of a sync");
+                }
             }
         }
 
