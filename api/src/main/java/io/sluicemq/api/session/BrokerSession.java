@@ -56,18 +56,6 @@ public interface BrokerSession extends ConnectionIdentity {
      */
     <T> T extension(Class<T> type);
 
-    RetainedMessages retained();
-
-    /**
-     * Opens the resumable session of this session's client ID. A connection that holds it receives
-     * {@link SessionListener#onTakenOver}, and releases it first. Fails with {@link BrokerError.AccessRefused} if it
-     * belongs to another user. Do not close this session while the request is pending.
-     *
-     * @param discard whether to end an existing one, and start without state
-     * @param expiryMillis how long it outlives its connection, or {@link ResumableSession#NEVER}
-     */
-    void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback);
-
     /**
      * Claims exclusive use of a client ID for a session that connected without one. Fails with
      * {@link BrokerError.IdentityInUse}. Do not close the session while the request is pending.

@@ -66,6 +66,19 @@ public interface ResumableSession {
     /** A message for {@code amq.topic} that the broker publishes after the delay, or when the session ends. */
     record Will(Message message, long delayMillis) {}
 
+    /** An {@linkplain BrokerSession#extension extension} of a session. */
+    interface Opener {
+        /**
+         * Opens the resumable session of the session's client ID. A connection that holds it receives
+         * {@link SessionListener#onTakenOver}, and releases it first. Fails with {@link BrokerError.AccessRefused} if
+         * it belongs to another user. Do not close the session while the request is pending.
+         *
+         * @param discard whether to end an existing one, and start without state
+         * @param expiryMillis how long it outlives its connection, or {@link #NEVER}
+         */
+        void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback);
+    }
+
     /** Returns whether the state is that of an earlier connection. */
     boolean isResumed();
 

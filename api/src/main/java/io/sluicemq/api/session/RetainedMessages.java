@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A session's access to the message that each topic of its virtual host keeps for new subscribers. */
+/** A session's {@linkplain BrokerSession#extension extension} for the message that each topic keeps for new subscribers. */
 @LoopOwned
 public interface RetainedMessages {
     /**

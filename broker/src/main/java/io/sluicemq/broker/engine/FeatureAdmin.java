@@ -5,7 +5,7 @@ import io.sluicemq.api.session.Broker;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.host.ClientSessionRegistry;
+import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.session.SessionRegistry;
 import java.time.Duration;

@@ -1,15 +1,14 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
-import io.sluicemq.broker.host.ClientSessionRegistry;
+import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
+import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.LinkReplayer;
-import io.sluicemq.broker.host.SessionReplayer;
 import io.sluicemq.broker.host.StreamMarkRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.session.SessionRegistry;
-import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 
@@ -30,9 +29,7 @@ public final class Features {
     /** @param sessions those of the host's home loop */
     static List<HostExtension> extensionsOf(VirtualHost host, SessionRegistry sessions) {
         return List.of(
-                new ClientSessionRegistry(host,
-                        (user, clientId, will, done) -> new WillPublisher(sessions, host, user, clientId, done)
-                                .publish(will)),
+                new ClientSessionRegistry(host, sessions),
                 new StreamMarkRegistry(host),
                 new BridgeQueueRegistry(host),
                 host.histories());

@@ -99,7 +99,7 @@ public final class TopologyWriter {
     }
 
     /** Returns whether a new definition fits into topology memory, and otherwise fails the response. */
-    boolean checkCapacity(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+    public boolean checkCapacity(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
         if (host.isDeleted()) {
             response.failed(home.loop(), host.notFound());
             return false;
@@ -114,7 +114,7 @@ public final class TopologyWriter {
     }
 
     /** Charges the record of a durable addition to the journal's reserve, or fails the response and returns false. */
-    boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
+    public boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
         Holder user = host.holder().user(session.principal().id());
         return session instanceof BrokerQueueOwner
                 || !refuse(home.reserve().tryAcquire(user, () -> record.get().length), response);

@@ -605,7 +605,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** Returns a queue id that has never been used. Call on the topology's loop. */
-    long newQueueId() {
+    public long newQueueId() {
         return queueIds.getAndIncrement();
     }
 

@@ -47,7 +47,7 @@ import org.jspecify.annotations.Nullable;
  * <p>No rule depends on the form of a name, and an argument can only require more permissions.
  */
 @LoopOwned
-final class Authorizer implements HistoryAccess {
+public final class Authorizer implements HistoryAccess {
 
     private static final String DEFAULT_EXCHANGE = "";
     private static final String TOPIC_EXCHANGE = "amq.topic";
@@ -74,7 +74,7 @@ final class Authorizer implements HistoryAccess {
     }
 
     /** Returns the same instance until the user's permissions or the client ID change. */
-    VirtualHostPermissions permissions() {
+    public VirtualHostPermissions permissions() {
         UserAccess now = user.access().get();
         if (now != cachedAccess || !cachedClientId.equals(session.clientId())) {
             cachedAccess = now;
@@ -303,7 +303,7 @@ final class Authorizer implements HistoryAccess {
                         .allMatch(binding -> mayReadFrom(binding.source(), binding.routingKey()));
     }
 
-    boolean mayReadTopics(String bindingKey) {
+    public boolean mayReadTopics(String bindingKey) {
         return mayReadFrom(TOPIC_EXCHANGE, bindingKey);
     }
 
@@ -411,7 +411,7 @@ final class Authorizer implements HistoryAccess {
     }
 
     /** Logs and counts a refusal, and returns its error. */
-    BrokerError.AccessRefused deny(Permission permission, Kind kind, String name) {
+    public BrokerError.AccessRefused deny(Permission permission, Kind kind, String name) {
         String resource = kind.label() + " '" + name + "' in vhost '" + host.name() + "'";
         metrics.accessDenied(
                 permission.label() + " access of user '" + user.name() + "' to " + resource + " by " + session);

@@ -17,8 +17,6 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
-import io.sluicemq.api.session.ResumableSession;
-import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.shard.ShardNetwork;
@@ -36,7 +34,6 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.BridgeSession;
-import io.sluicemq.broker.host.ClientSessionRegistry;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.host.address.SessionAddressOperations;
@@ -267,25 +264,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return context.bodies().conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
     }
 
-    @Override
-    public RetainedMessages retained() {
-        return new SessionRetainedMessages(this, authorizer);
+    public Authorizer authorizer() {
+        return authorizer;
     }
 
-    @Override
-    public void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback) {
-        if (expiryMillis != 0 && host.partition().checkFeature("persistent sessions") instanceof BrokerError refusal) {
-            callback.onFailure(refusal);
-            return;
-        }
-        ClientSessionRegistry.Request request = new ClientSessionRegistry.Request(
-                this, clientId, discard, expiryMillis,
-                () -> host.home().loop().send(context.loop(), spec.listener()::onTakenOver),
-                wills -> host.home().loop().send(context.loop(), () -> producers().onWillsChanged(wills)),
-                crossLoop(Callback.of(
-                        opened -> callback.onSuccess(new ServerResumableSession(this, authorizer, opened)),
-                        callback::onFailure)));
-        context.loop().send(host.home().loop(), () -> host.extension(ClientSessionRegistry.class).open(request));
+    public SessionListener listener() {
+        return spec.listener();
     }
 
     @Override
@@ -294,13 +278,13 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Returns a callback that any loop may complete, and that runs on the session's loop. */
-    <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
+    public <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
         context.loop().assertCurrent();
         return new CrossLoopCallback<>(context.loop(), callback);
     }
 
     /** Runs a request on a queue's loop. Its response reaches {@code callback} on the session's loop. */
-    <T extends @Nullable Object> void runOn(
+    public <T extends @Nullable Object> void runOn(
             QueueProxy proxy, Callback<T> callback, BiConsumer<Queue, CrossLoopCallback<T>> request) {
         CrossLoopCallback<T> response = crossLoop(callback);
         proxy.run(context.loop(), () -> request.accept(proxy.queue(), response));
@@ -472,8 +456,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                 Field.CLIENT_ID, clientId));
     }
 
-    boolean isClosed() {
+    public boolean isClosed() {
         return closed;
+    }
+
+    boolean isDetached() {
+        return detached;
     }
 
     public boolean isAdmin() {

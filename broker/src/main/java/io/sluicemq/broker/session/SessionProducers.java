@@ -45,7 +45,6 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
-import io.vavr.collection.TreeMap;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -80,7 +79,7 @@ public final class SessionProducers
     private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
-    private @Nullable PredecessorBarrier barrier;
+    private @Nullable PublishBarrier barrier;
     private final HistoryRecorder history;
     private @Nullable String sender;
     private boolean countsUnrouted = true;
@@ -164,17 +163,13 @@ public final class SessionProducers
         return alarm;
     }
 
-    /** Orders the session's publishes behind these wills, and behind the messages that are deferred now. */
-    void followPredecessors(TreeMap<String, Integer> pendingWills) {
-        if (!pendingWills.isEmpty() || host.hasDeferredMessages()) {
-            barrier = new PredecessorBarrier(host, context, admission, pendingWills);
-        }
+    public void setBarrier(PublishBarrier barrier) {
+        this.barrier = barrier;
     }
 
-    void onWillsChanged(TreeMap<String, Integer> pendingWills) {
-        if (barrier != null) {
-            barrier.onWillsChanged(pendingWills);
-        }
+    /** Call when the barrier may let a publish proceed. */
+    public void retryBlockedPublishes() {
+        admission.onAlarmChanged();
     }
 
     /** Returns the reason for which a publish must wait for a message of an earlier connection, or null. */
@@ -440,7 +435,7 @@ public final class SessionProducers
 
     /** Charges the selectors of a message, or returns false. An operator's request needs the result at once. */
     private boolean tryEvaluateNow(long cost) {
-        boolean mayWait = !isAdmin() || listener instanceof WillPublisher;
+        boolean mayWait = !isAdmin() || session.isDetached();
         if (!pendingRoutes.isEmpty() || (cost > SlicedEvaluation.MAX_IMMEDIATE_COST && mayWait)) {
             return false;
         }
@@ -573,7 +568,7 @@ public final class SessionProducers
         return publisher.spool().congested(resume) || context.crossLoop().congested(resume);
     }
 
-    boolean hasPendingRoutes() {
+    public boolean hasPendingRoutes() {
         return !pendingRoutes.isEmpty();
     }
 

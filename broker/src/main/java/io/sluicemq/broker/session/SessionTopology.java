@@ -364,7 +364,7 @@ public final class SessionTopology implements TopologyOperations {
         }
     }
 
-    void declareAuthorized(QueueSpec queue, Ownership ownership, TopologyWriter.@Nullable InitialBinding bound,
+    public void declareAuthorized(QueueSpec queue, Ownership ownership, TopologyWriter.@Nullable InitialBinding bound,
             Callback<QueueStatus> callback) {
         CrossLoopCallback<QueueStatus> response = session.crossLoop(rechecking(callback));
         QueueOptions options;

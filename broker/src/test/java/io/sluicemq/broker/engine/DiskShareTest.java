@@ -12,6 +12,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
@@ -215,7 +216,7 @@ class DiskShareTest {
 
     private void startRetaining() {
         start(SETUP);
-        greedy.<Void>asks(reply -> greedy.client.retained().create(reply)).result();
+        greedy.<Void>asks(reply -> greedy.client.extension(RetainedMessages.class).create(reply)).result();
     }
 
     @ParameterizedTest

@@ -23,8 +23,6 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionMemory;
-import io.sluicemq.api.session.ResumableSession;
-import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
@@ -442,16 +440,6 @@ final class StubBrokerSession
     @Override
     public <T> T extension(Class<T> type) {
         throw new IllegalArgumentException(type.getName());
-    }
-
-    @Override
-    public RetainedMessages retained() {
-        throw new UnsupportedOperationException();
-    }
-
-    @Override
-    public void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback) {
-        throw new UnsupportedOperationException();
     }
 
     @Override

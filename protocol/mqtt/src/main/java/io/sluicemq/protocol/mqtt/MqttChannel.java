@@ -50,7 +50,7 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
 
     /** Restores the subscriptions, lets {@code ready} send the CONNACK, and starts the deliveries. */
     void start(boolean retains, Runnable ready, Consumer<BrokerError> failed) {
-        RetainedMessages retained = connection.session().retained();
+        RetainedMessages retained = connection.retainedMessages();
         if (retains && !retained.exists()) {
             retained.create(commands.<@Nullable Void>request(_ -> start(false, ready, failed), failed));
             return;
@@ -65,8 +65,8 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
     @Override
     public void process(Packet packet) {
         switch (packet) {
-            case Packet.Publish publish when publish.retain() && !connection.session().retained().exists() ->
-                connection.session().retained().create(commands.<@Nullable Void>request(
+            case Packet.Publish publish when publish.retain() && !connection.retainedMessages().exists() ->
+                connection.retainedMessages().create(commands.<@Nullable Void>request(
                         _ -> publishes.publish(publish), error -> publishes.refuse(publish, error)));
             case Packet.Publish publish -> publishes.publish(publish);
             case Packet.Denied denied -> publishes.deny(denied.publish(), denied.error());

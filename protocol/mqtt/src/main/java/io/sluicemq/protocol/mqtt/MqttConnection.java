@@ -14,6 +14,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Will;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
@@ -186,21 +187,24 @@ final class MqttConnection extends ProtocolConnection {
         }
         pauses().add(WaitReason.HANDSHAKE);
         beginCleanup();
-        session().resume(connect.cleanStart(), expiryMillis, Callback.of(state -> {
-            int quota = (int) Math.min(
-                    options.maxInFlight(), connect.properties().number(PacketProperties.RECEIVE_MAXIMUM, 0xFFFF));
-            MqttChannel opened = new MqttChannel(this, state, quota, options.maxInFlight(),
-                    DuplicateId.sequence(clientId, 0).high(), Long.parseUnsignedLong(unique(), 16));
-            channel = opened;
-            if (isClosing() && opened.stop()) {
-                opened.release();
-            } else {
-                opened.start(last != null && last.retain(), () -> acknowledge(connect, clientId, opened), this::refuse);
-            }
-        }, error -> {
-            refuse(error);
-            endCleanup();
-        }));
+        session().extension(ResumableSession.Opener.class).resume(connect.cleanStart(), expiryMillis,
+                Callback.of(state -> {
+                    int quota = (int) Math.min(
+                            options.maxInFlight(),
+                            connect.properties().number(PacketProperties.RECEIVE_MAXIMUM, 0xFFFF));
+                    MqttChannel opened = new MqttChannel(this, state, quota, options.maxInFlight(),
+                            DuplicateId.sequence(clientId, 0).high(), Long.parseUnsignedLong(unique(), 16));
+                    channel = opened;
+                    if (isClosing() && opened.stop()) {
+                        opened.release();
+                    } else {
+                        opened.start(last != null && last.retain(), () -> acknowledge(connect, clientId, opened),
+                                this::refuse);
+                    }
+                }, error -> {
+                    refuse(error);
+                    endCleanup();
+                }));
     }
 
     private void acknowledge(ConnectPacket connect, String clientId, MqttChannel opened) {
@@ -358,5 +362,9 @@ final class MqttConnection extends ProtocolConnection {
     @Override
     protected void sendCloseResponse() {
         // DISCONNECT has no response.
+    }
+
+    RetainedMessages retainedMessages() {
+        return session().extension(RetainedMessages.class);
     }
 }

@@ -80,7 +80,7 @@ final class RetainedSender {
     void add(Subscription subscription, String from, Runnable done) {
         String key = subscription.key();
         remove(key);
-        connection.session().retained().openSnapshot(state.queueOf(subscription), key, from, snapshot -> {
+        connection.retainedMessages().openSnapshot(state.queueOf(subscription), key, from, snapshot -> {
             if (snapshot != null) {
                 searches.put(key, new Search(key, from, MqttSubscriptions.retainedMatch(subscription), snapshot));
                 connection.session().connectionMemory().adjust(SEARCH_BYTES);

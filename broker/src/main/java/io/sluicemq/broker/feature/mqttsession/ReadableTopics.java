@@ -1,6 +1,7 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.session.Authorizer;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.feature.mqttsession;
 
 import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 
@@ -19,8 +19,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.host.ClientSession;
-import io.sluicemq.broker.host.ClientSessionRegistry;
 import io.sluicemq.broker.host.TopologyWriter;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.SessionRecord;
@@ -28,13 +26,14 @@ import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.session.Authorizer;
+import io.sluicemq.broker.session.ServerSession;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** A connection's hold on a {@link ClientSession}. Owned by the connection's loop. */
@@ -47,6 +46,7 @@ final class ServerResumableSession implements ResumableSession {
     private static final String NARROWED = "n";
 
     private final ServerSession session;
+    private final ClientSessionRegistry registry;
     private final Authorizer authorizer;
     private final VirtualHost host;
     private final LoopContext context;
@@ -55,14 +55,14 @@ final class ServerResumableSession implements ResumableSession {
     /** For the next {@link #publishOnce}. */
     private @Nullable LengthReservation reservation;
 
-    ServerResumableSession(ServerSession session, Authorizer authorizer, ClientSessionRegistry.Opened opened) {
+    ServerResumableSession(ServerSession session, ClientSessionRegistry registry, ClientSessionRegistry.Opened opened) {
         this.session = session;
-        this.authorizer = authorizer;
+        this.registry = registry;
+        this.authorizer = session.authorizer();
         this.host = session.host();
         this.context = session.context();
         this.state = opened.session();
         this.resumed = opened.resumed();
-        session.producers().followPredecessors(opened.pendingWills());
     }
 
     @Override
@@ -124,7 +124,7 @@ final class ServerResumableSession implements ResumableSession {
         if (Callback.rejectIf(checkCapacity(name), callback)) {
             return;
         } else if (joins) {
-            onHomeLoop(registry -> registry.join(queue));
+            onHomeLoop(() -> registry.join(queue));
         }
         boolean durable = shared || state.durable();
         // The binding is durable first, so that a stored subscription never lacks it.
@@ -137,7 +137,7 @@ final class ServerResumableSession implements ResumableSession {
                     whenDurable(() -> callback.onSuccess(null));
                 }, error -> {
                     if (joins) {
-                        onHomeLoop(registry -> registry.leave(queue));
+                        onHomeLoop(() -> registry.leave(queue));
                     }
                     if (narrowed) {
                         removeStaleBindings(() -> callback.onFailure(error));
@@ -196,14 +196,14 @@ final class ServerResumableSession implements ResumableSession {
                         session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);
                 return;
             } else if (existed) {
-                host.extension(ClientSessionRegistry.class).leave(queue);
+                registry.leave(queue);
             }
             response.done(host.home().loop(), null);
         });
     }
 
-    private void onHomeLoop(Consumer<ClientSessionRegistry> task) {
-        host.change(context.loop(), _ -> task.accept(host.extension(ClientSessionRegistry.class)));
+    private void onHomeLoop(Runnable task) {
+        host.change(context.loop(), _ -> task.run());
     }
 
     // ---- values
@@ -381,7 +381,7 @@ final class ServerResumableSession implements ResumableSession {
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
         Runnable close = () -> context.loop().send(home, () -> {
-            host.extension(ClientSessionRegistry.class).close(state, expiryMillis, will);
+            registry.close(state, expiryMillis, will);
             home.send(context.loop(), done);
         });
         context.loop().execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));

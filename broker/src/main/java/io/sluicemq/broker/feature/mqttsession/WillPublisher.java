@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
@@ -10,9 +10,12 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.session.SessionRegistry;
 import io.vavr.collection.TreeMap;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * connection memory. Owned by the home loop of the virtual host.
  */
 @LoopOwned
-public final class WillPublisher extends Producer implements ServerSession.AdminListener {
+final class WillPublisher extends Producer implements ServerSession.AdminListener {
     private static final Duration MAX_BLOCKED = Duration.ofSeconds(1);
     private static final int SESSION_BYTES = 4096;
 
@@ -31,19 +34,20 @@ public final class WillPublisher extends Producer implements ServerSession.Admin
     private @Nullable Runnable done;
 
     /** @param done runs once, when the will is enqueued, deferred or dropped */
-    public WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId,
+    WillPublisher(SessionRegistry registry, VirtualHost host, UserPrincipal user, String clientId,
             Runnable done) {
         super(host.home().loop());
         session = registry.openDetached(new SessionSpec(host.name(), user, "will", "MQTT", "", clientId, false, this),
                 host);
         session.producers().deferBlockedPublishes(MAX_BLOCKED);
-        session.producers().followPredecessors(TreeMap.empty());
+        PredecessorBarrier.install(session, TreeMap.empty());
         this.done = done;
     }
 
-    public void publish(Message will) {
-        if (will.scope() == AddressScope.RETAINED && !session.retained().exists()) {
-            session.retained().create(Callback.then(() -> publish(will), this::onCompleted));
+    void publish(Message will) {
+        RetainedMessages retained = session.extension(RetainedMessages.class);
+        if (will.scope() == AddressScope.RETAINED && !retained.exists()) {
+            retained.create(Callback.then(() -> publish(will), this::onCompleted));
             return;
         }
         LengthReservation reservation = new LengthReservation(session.loop(), will);

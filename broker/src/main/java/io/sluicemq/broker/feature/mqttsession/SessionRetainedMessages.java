@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.feature.mqttsession;
 
 import static java.util.Objects.requireNonNull;
 
@@ -9,8 +9,10 @@ import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.SessionQueues;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +21,7 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Authorizes a session's requests for retained messages, and sends them to their queue. */
-record SessionRetainedMessages(ServerSession session, Authorizer authorizer) implements RetainedMessages {
+record SessionRetainedMessages(ServerSession session) implements RetainedMessages, HostExtension.SessionPart {
     private @Nullable QueueProxy queue() {
         return session.host().table().queue(SessionQueues.RETAINED.name());
     }
@@ -78,7 +80,7 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
 
         @Override
         public void read(Callback<Batch> callback) {
-            if (ReadableTopics.of(key, owner.authorizer).isEmpty()) {
+            if (ReadableTopics.of(key, owner.session.authorizer()).isEmpty()) {
                 callback.onSuccess(new Batch(List.of(), null));
                 return;
             }
@@ -90,12 +92,12 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
         }
 
         private Batch readable(Batch batch) {
-            if (owner.authorizer.mayReadTopics(key)) {
+            if (owner.session.authorizer().mayReadTopics(key)) {
                 return batch;
             }
             List<Message> allowed = new ArrayList<>();
             for (Message message : batch.messages()) {
-                if (owner.authorizer.mayReadTopics(message.routingKey())) {
+                if (owner.session.authorizer().mayReadTopics(message.routingKey())) {
                     allowed.add(message);
                 } else {
                     message.releaseBody();

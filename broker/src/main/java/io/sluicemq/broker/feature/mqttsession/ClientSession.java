@@ -1,4 +1,4 @@
-package io.sluicemq.broker.host;
+package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.Loop;
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * The state of a resumable session. The loop of the connection that holds it changes its values, and journals each
  * change in the same task, so that a checkpoint's barrier covers it. The other fields belong to its registry.
  */
-public final class ClientSession {
+final class ClientSession {
     /** Measured with the registry's entry, the ledger's entry and a timer, without the names. */
     static final long SESSION_BYTES = 592;
 
@@ -60,15 +60,15 @@ public final class ClientSession {
         this.memory = memory;
     }
 
-    public boolean durable() {
+    boolean durable() {
         return durable;
     }
 
-    public long id() {
+    long id() {
         return id;
     }
 
-    public String queue() {
+    String queue() {
         return queue;
     }
 
@@ -116,11 +116,11 @@ public final class ClientSession {
         this.closedNanos = closedNanos;
     }
 
-    public Share memory() {
+    Share memory() {
         return memory;
     }
 
-    public HashMap<String, Long> values() {
+    HashMap<String, Long> values() {
         return values.get();
     }
 
@@ -129,7 +129,7 @@ public final class ClientSession {
     }
 
     /** Returns whether topology memory has capacity for a value. */
-    public boolean hasCapacityFor(String name) {
+    boolean hasCapacityFor(String name) {
         if ((values().size() < MIN_VALUES && name.length() <= MAX_GUARANTEED_NAME_LENGTH)
                 || values().containsKey(name)) {
             return true;
@@ -139,7 +139,7 @@ public final class ClientSession {
     }
 
     /** Returns whether the session's user has used seven eighths of its share of topology memory. */
-    public boolean isMemoryShort() {
+    boolean isMemoryShort() {
         Share user = memory.parent();
         return user.headroom() < user.limit() / 8;
     }
@@ -150,7 +150,7 @@ public final class ClientSession {
     }
 
     /** Changes a value without journaling it. */
-    public void set(String name, long value) {
+    void set(String name, long value) {
         if (!values().containsKey(name)) {
             memory.acquire(bytesOf(name));
             receivedIds += name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
@@ -158,12 +158,12 @@ public final class ClientSession {
         values.publish(values().put(name, value));
     }
 
-    public void put(LoopContext here, String name, long value, long queueId, long position) {
+    void put(LoopContext here, String name, long value, long queueId, long position) {
         set(name, value);
         append(here, new SessionRecord.Value(id, name, value, queueId, position));
     }
 
-    public void remove(LoopContext here, String name) {
+    void remove(LoopContext here, String name) {
         if (values().containsKey(name)) {
             memory.release(bytesOf(name));
             receivedIds -= name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
@@ -191,18 +191,18 @@ public final class ClientSession {
     }
 
     /** Returns the name of the value that holds a subscription's options. A group has no slash. */
-    public static String nameOf(Subscription subscription) {
+    static String nameOf(Subscription subscription) {
         return SUBSCRIPTION + subscription.group() + "/" + subscription.key();
     }
 
-    public List<Subscription> subscriptions() {
+    List<Subscription> subscriptions() {
         return values().iterator().filter(each -> each._1.startsWith(SUBSCRIPTION)).map(each -> {
             String[] parts = each._1.substring(SUBSCRIPTION.length()).split("/", 2);
             return new Subscription(parts[0], parts[1], each._2);
         }).toJavaList();
     }
 
-    public String queueOf(Subscription subscription) {
+    String queueOf(Subscription subscription) {
         return subscription.group().isEmpty() ? queue : SessionQueues.ofGroup(subscription.group(), subscription.key());
     }
 

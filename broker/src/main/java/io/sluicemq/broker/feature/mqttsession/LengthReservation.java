@@ -1,4 +1,4 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
@@ -13,6 +13,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
+import io.sluicemq.broker.session.ServerSession;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.host;
+package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.host;
+package io.sluicemq.broker.feature.mqttsession;
 
 import static java.util.Objects.requireNonNull;
 
@@ -11,8 +11,10 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Will;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -21,12 +23,18 @@ import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.HostExtension;
+import io.sluicemq.broker.host.QueueOwner;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.host.VirtualHostDeletion;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.session.SessionRegistry;
 import io.vavr.collection.TreeMap;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -52,18 +60,12 @@ public final class ClientSessionRegistry implements HostExtension {
      * @param takeOver asks the requester to release the session again; it runs on the home loop
      * @param onWillEnded receives the remaining {@link Opened#pendingWills} on the home loop
      */
-    public record Request(
+    record Request(
             QueueOwner owner, String clientId, boolean discard, long expiryMillis, Runnable takeOver,
             Consumer<TreeMap<String, Integer>> onWillEnded, CrossLoopCallback<Opened> response) {}
 
     /** @param pendingWills the number of the client ID's wills that are published but in no queue yet, by topic */
-    public record Opened(ClientSession session, boolean resumed, TreeMap<String, Integer> pendingWills) {}
-
-    /** Publishes a will with the permissions of its user and client ID. */
-    public interface WillSink {
-        /** @param done runs once on the home loop, when the will is enqueued, deferred or dropped */
-        void publish(UserPrincipal user, String clientId, Message will, Runnable done);
-    }
+    record Opened(ClientSession session, boolean resumed, TreeMap<String, Integer> pendingWills) {}
 
     private static final int MAX_EVICTIONS = 256;
     private static final long EVICTION_BACKOFF_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -77,12 +79,21 @@ public final class ClientSessionRegistry implements HostExtension {
 
     /** By client ID, because a will can outlive its session. */
     private final Map<String, TreeMap<String, Integer>> pendingWills = new HashMap<>();
-    private final WillSink wills;
+    private final SessionRegistry connections;
     private long nextEvictionNanos = Long.MIN_VALUE;
 
-    public ClientSessionRegistry(VirtualHost host, WillSink wills) {
+    /** @param connections those of the host's home loop, where wills are published */
+    public ClientSessionRegistry(VirtualHost host, SessionRegistry connections) {
         this.host = host;
-        this.wills = wills;
+        this.connections = connections;
+    }
+
+    @Override
+    public @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
+        if (type == RetainedMessages.class) {
+            return new SessionRetainedMessages((ServerSession) session);
+        }
+        return type == ResumableSession.Opener.class ? new SessionOpener((ServerSession) session, this) : null;
     }
 
     private Loop loop() {
@@ -93,7 +104,7 @@ public final class ClientSessionRegistry implements HostExtension {
         return host.share(Resource.TOPOLOGY_MEMORY).user(user);
     }
 
-    public void open(Request request) {
+    void open(Request request) {
         ClientSession found = sessions.get(request.clientId());
         String user = request.owner().principal().id();
         boolean own = found != null && found.state().user().equals(user);
@@ -234,7 +245,7 @@ public final class ClientSessionRegistry implements HostExtension {
     }
 
     /** Takes a session back from its connection. */
-    public void close(ClientSession session, long expiryMillis, @Nullable Will will) {
+    void close(ClientSession session, long expiryMillis, @Nullable Will will) {
         boolean ends = expiryMillis == 0 || !session.durable() || host.isDeleted();
         boolean delayed = will != null && will.delayMillis() > 0 && !ends;
         UserPrincipal user = will == null ? null : requireNonNull(session.holder()).owner().principal();
@@ -311,12 +322,12 @@ public final class ClientSessionRegistry implements HostExtension {
 
     private void publishWill(UserPrincipal user, String clientId, Message will) {
         addPendingWills(clientId, will.routingKey(), 1);
-        wills.publish(user, clientId, will, () -> {
+        new WillPublisher(connections, host, user, clientId, () -> {
             TreeMap<String, Integer> remaining = addPendingWills(clientId, will.routingKey(), -1);
             if (sessions.get(clientId) instanceof ClientSession session && session.holder() != null) {
                 session.holder().onWillEnded().accept(remaining);
             }
-        });
+        }).publish(will);
     }
 
     private void publishWill(ClientSession session) {
@@ -394,12 +405,12 @@ public final class ClientSessionRegistry implements HostExtension {
     }
 
     /** Keeps a shared queue until the matching {@link #leave}. */
-    public void join(String queue) {
+    void join(String queue) {
         members.merge(queue, 1, Integer::sum);
         updateSharedQueue(queue);
     }
 
-    public void leave(String queue) {
+    void leave(String queue) {
         if (members.merge(queue, -1, Integer::sum) == 0) {
             members.remove(queue);
             absentMembers.remove(queue);

@@ -1,14 +1,16 @@
-package io.sluicemq.broker.session;
+package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.session.PublishBarrier;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.session.SessionProducers;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.vavr.collection.Map;
 import java.util.HashSet;
@@ -24,36 +26,47 @@ import org.jspecify.annotations.Nullable;
  * <p>Only a session that opens while such messages exist has a barrier. Owned by the session's loop.
  */
 @LoopOwned
-final class PredecessorBarrier {
+final class PredecessorBarrier implements PublishBarrier {
 
     private static final List<AddressScope> SCOPES = List.of(AddressScope.NONE, AddressScope.RETAINED);
 
     private final VirtualHost host;
-    private final LoopContext context;
-    private final AdmissionController admission;
+    private final Loop loop;
+    private final SessionProducers producers;
     /** The deferral queues that the session waits for, with their listeners. */
     private final LinkedHashMap<QueueProxy, Runnable> awaited = new LinkedHashMap<>(0);
     /** The deferral queues that have been empty since the session opened. */
     private final Set<QueueProxy> drained = new HashSet<>(0);
     private Map<String, Integer> pendingWills;
 
-    /** @param pendingWills the number of the client's wills that are in no queue yet, by topic */
-    PredecessorBarrier(VirtualHost host, LoopContext context, AdmissionController admission,
-            Map<String, Integer> pendingWills) {
-        this.host = host;
-        this.context = context;
-        this.admission = admission;
+    private PredecessorBarrier(ServerSession session, Map<String, Integer> pendingWills) {
+        this.host = session.host();
+        this.loop = session.loop();
+        this.producers = session.producers();
         this.pendingWills = pendingWills;
+    }
+
+    /**
+     * Orders a session's publishes behind the messages that are deferred now, and returns null if none can precede them.
+     *
+     * @param pendingWills the number of the client's wills that are in no queue yet, by topic
+     */
+    static @Nullable PredecessorBarrier install(ServerSession session, Map<String, Integer> pendingWills) {
+        if (pendingWills.isEmpty() && !session.host().hasDeferredMessages()) {
+            return null;
+        }
+        PredecessorBarrier barrier = new PredecessorBarrier(session, pendingWills);
+        session.producers().setBarrier(barrier);
+        return barrier;
     }
 
     void onWillsChanged(Map<String, Integer> remaining) {
         pendingWills = remaining;
-        admission.onAlarmChanged();
+        producers.retryBlockedPublishes();
     }
 
-    /** Returns null if the message may proceed. Otherwise its admission is retried when its predecessors have ended. */
-    @Nullable
-    BlockedReason block(Message message) {
+    @Override
+    public @Nullable BlockedReason block(Message message) {
         String topic = message.routingKey();
         if (pendingWills.containsKey(topic)) {
             // Without an address, the publish is not deferred, which would let it overtake the will.
@@ -76,8 +89,8 @@ final class PredecessorBarrier {
     private Runnable listen(QueueProxy proxy) {
         // The round trip lets the last deferred message reach its queues on the other loops.
         Runnable listener = () -> proxy.home().afterAllLoops(
-                () -> proxy.home().loop().send(context.loop(), () -> onDrained(proxy)));
-        proxy.run(context.loop(), () -> proxy.queue().whenEmpty(listener));
+                () -> proxy.home().loop().send(loop, () -> onDrained(proxy)));
+        proxy.run(loop, () -> proxy.queue().whenEmpty(listener));
         return listener;
     }
 
@@ -85,10 +98,11 @@ final class PredecessorBarrier {
         awaited.remove(proxy);
         drained.removeIf(each -> each.queue().isRemoved());
         drained.add(proxy);
-        admission.onAlarmChanged();
+        producers.retryBlockedPublishes();
     }
 
-    void close() {
-        awaited.forEach((proxy, listener) -> proxy.run(context.loop(), () -> proxy.queue().cancelWhenEmpty(listener)));
+    @Override
+    public void close() {
+        awaited.forEach((proxy, listener) -> proxy.run(loop, () -> proxy.queue().cancelWhenEmpty(listener)));
     }
 }
