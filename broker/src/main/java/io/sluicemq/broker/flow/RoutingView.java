@@ -1,5 +1,7 @@
 package io.sluicemq.broker.flow;
 
+import io.sluicemq.broker.eventloop.PublishObserver;
+import io.sluicemq.base.Loop;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
@@ -23,8 +25,8 @@ public interface RoutingView {
 
     RoutingRules rules();
 
-    /** Returns the recorder of a loop, which only that loop may use. */
-    HistoryRecorder history(LoopContext here);
+    /** Returns the observer of a loop, which only that loop may use. */
+    PublishObserver observer(Loop here);
 
     /** Returns false if {@link #multicastAccount} is null for every address. */
     boolean mayLimitMulticastAddresses();

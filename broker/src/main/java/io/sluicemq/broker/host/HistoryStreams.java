@@ -63,7 +63,7 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
     }
 
     private HistoryRecorder recorder() {
-        return host.history(host.home());
+        return host.queueHost(host.home().loop().index()).history();
     }
 
     @Override

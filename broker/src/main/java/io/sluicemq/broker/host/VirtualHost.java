@@ -2,6 +2,7 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
@@ -654,8 +655,8 @@ public final class VirtualHost implements RoutingView {
     }
 
     @Override
-    public HistoryRecorder history(LoopContext here) {
-        return queueHosts[here.loop().index()].history();
+    public PublishObserver observer(Loop here) {
+ return queueHosts[here.index()].history();
     }
 
     public LoopQueueHost queueHost(int loopIndex) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.session;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -13,8 +14,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
-import io.sluicemq.broker.feature.history.RecordReference;
+import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.CapacityOverdraft;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
@@ -55,7 +55,7 @@ final class PublishHandler {
     private final SessionAlarmState alarm;
     private final AdmissionController admission;
     private final InputBudget.Account input;
-    private final HistoryRecorder history;
+    private final PublishObserver observer;
     private final DuplicateDetector duplicates;
 
     private final PublishSpool spool;
@@ -68,15 +68,15 @@ final class PublishHandler {
         this.context = context;
         this.session = session;
         this.host = session.host();
-        this.history = host.history(context);
+        this.observer = host.observer(context.loop());
         this.alarm = session.alarm();
         this.admission = session.admission();
         this.input = session.input();
         this.spool = new PublishSpool(session, context, this, reader);
     }
 
-    HistoryRecorder history() {
-        return history;
+    PublishObserver observer() {
+        return observer;
     }
 
     DuplicateDetector duplicates() {
@@ -115,7 +115,7 @@ final class PublishHandler {
     }
 
     private void refuse(RoutedPublish publish, BrokerError error) {
-        history.onRefused(publish.message().historyId(), error);
+        observer.onRefused(publish.message().historyId(), error);
         publish.failStep(context.loop(), error);
     }
 
@@ -289,13 +289,13 @@ final class PublishHandler {
             store(publish.withCompletion(claim), reserved);
             claim.seal();
         } else {
-            history.onDiscarded(message.historyId(), "", "it is a duplicate");
+            observer.onDiscarded(message.historyId(), "it is a duplicate");
         }
     }
 
     /** Journals a message if it is durable, then enqueues it. */
     private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
-        history.onDropped(publish.message().historyId(), publish.routed(), publish.route().targets());
+        observer.onDropped(publish.message().historyId(), publish.routed(), publish.route().targets());
         publish.route().share(publish.message(), 0, context.memory());
         if (ordered != null) {
             ordered.add(new OrderedPublish(publish, reserved));
@@ -319,26 +319,26 @@ final class PublishHandler {
     }
 
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
-        QueueProxy stream = history.streamFor(publish.message(), publish.route().size());
+        QueueProxy tap = observer.tapFor(publish.message(), publish.route().size());
         if (publish.route().mustWaitForJournal(context.journalBackpressure(), session, publish.message().durable())) {
             awaitJournal(publish, reserved);
         } else if (!publish.isJournaled()) {
-            enqueue(publish, stream, reserved, BrokerJournal.NONE, 0);
+            enqueue(publish, tap, reserved, BrokerJournal.NONE, 0);
         } else {
-            long position = append(publish, stream);
+            long position = append(publish, tap);
             if (position == BrokerJournal.NONE) {
                 awaitJournal(publish, reserved);
             } else {
-                enqueue(publish, stream, reserved, position, context.journal().lastShare());
+                enqueue(publish, tap, reserved, position, context.journal().lastShare());
             }
         }
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
-    private long append(RoutedPublish publish, @Nullable QueueProxy stream) {
+    private long append(RoutedPublish publish, @Nullable QueueProxy tap) {
         Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
-        long[] queueIds = RecordReference.queueIds(publish.route().journaledIds(publish.message().durable()), stream);
+        long[] queueIds = RecordReference.queueIds(publish.route().journaledIds(publish.message().durable()), tap);
         long position = context.journal().append(publish.message(), queueIds, sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
@@ -352,8 +352,8 @@ final class PublishHandler {
         chargeInput(publish.message());
         context.journalBackpressure().awaitCapacity(() -> {
             RoutedPublish current = publish.withLateSubscribers(host);
-            QueueProxy stream = history.streamFor(publish.message(), current.route().size());
-            long position = publish.isJournaled() ? append(current, stream) : BrokerJournal.NONE;
+            QueueProxy tap = observer.tapFor(publish.message(), current.route().size());
+            long position = publish.isJournaled() ? append(current, tap) : BrokerJournal.NONE;
             if (publish.isJournaled() && position == BrokerJournal.NONE) {
                 context.journalBackpressure().stillFull();
                 return;
@@ -361,7 +361,7 @@ final class PublishHandler {
             int share = publish.isJournaled() ? context.journal().lastShare() : 0;
             releaseInput(publish.message());
             current.route().share(publish.message(), publish.route().size(), context.memory());
-            enqueue(current, stream, reserved, position, share);
+            enqueue(current, tap, reserved, position, share);
             publish.endStep(context.loop());
         }, publish.route().queues(), session, publish.isJournaled());
     }
@@ -376,8 +376,8 @@ final class PublishHandler {
         input.adjust(-message.memoryBytes());
     }
 
-    /** @param stream the stream of the message's history, or null */
-    private void enqueue(RoutedPublish publish, @Nullable QueueProxy stream, boolean @Nullable [] reserved,
+    /** @param tap the result of {@link PublishObserver#tapFor} */
+    private void enqueue(RoutedPublish publish, @Nullable QueueProxy tap, boolean @Nullable [] reserved,
             long position, int share) {
         Message message = publish.message();
         RoutingResult route = publish.route();
@@ -389,7 +389,7 @@ final class PublishHandler {
             // Set the timestamp only now, so that time spent blocked does not count against consumers.
             message.published(context.loop().currentTimeMillis());
         }
-        history.store(stream, message, position, share);
+        observer.onStored(tap, message, position, share);
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
             publish.beginStep();
@@ -541,7 +541,7 @@ final class PublishHandler {
         @Override
         protected void onCancelled() {
             message().releaseBody();
-            history.onDiscarded(message().historyId(), "", CLOSED_WHILE_BLOCKED);
+            observer.onDiscarded(message().historyId(), CLOSED_WHILE_BLOCKED);
             PublishHandler.this.onDropped(publish.completion());
         }
     }

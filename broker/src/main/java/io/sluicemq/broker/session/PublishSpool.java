@@ -468,7 +468,7 @@ final class PublishSpool {
         }
 
         void reject(Entry entry, BrokerError error) {
-            publisher.history().onRefused(entry.historyId, error);
+            publisher.observer().onRefused(entry.historyId, error);
             end(entry);
             if (entry.completion == null) {
                 producer.onRejected(error);
@@ -479,7 +479,7 @@ final class PublishSpool {
 
         void cancel(Entry entry) {
             end(entry);
-            publisher.history().onDiscarded(entry.historyId, "", PublishHandler.CLOSED_WHILE_BLOCKED);
+            publisher.observer().onDiscarded(entry.historyId, PublishHandler.CLOSED_WHILE_BLOCKED);
             publisher.onDropped(entry.completion);
         }
 

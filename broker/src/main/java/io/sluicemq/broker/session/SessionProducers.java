@@ -1,5 +1,6 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -30,7 +31,6 @@ import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
 import io.sluicemq.broker.feature.link.BridgeSession;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
@@ -80,7 +80,7 @@ public final class SessionProducers
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
     private @Nullable PublishBarrier barrier;
-    private final HistoryRecorder history;
+    private final PublishObserver observer;
     private @Nullable String sender;
     private boolean countsUnrouted = true;
     private boolean hadUnrouted;
@@ -92,7 +92,7 @@ public final class SessionProducers
         this.host = session.host();
         this.context = registry.context();
         this.registry = registry;
-        this.history = host.history(context);
+        this.observer = host.observer(context.loop());
         this.budget = budget;
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router(), budget);
@@ -283,7 +283,7 @@ public final class SessionProducers
             if (result == PublishResult.REQUEST) {
                 submitRequest(message, completion, producer);
             }
-            recordSend(message, result);
+            reportRoute(message, result);
             return result;
         }
         publisher.publish(onRouted(message, route, completion, producer));
@@ -319,24 +319,22 @@ public final class SessionProducers
         if (message.scope() == AddressScope.RETAINED) {
             message.retainedBy(session.principal().id());
         }
-        recordSend(message, route);
+        reportRoute(message, route);
         return new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer);
     }
 
     @Override
-    public void recordSend(Message message, PublishResult result) {
+    public void reportRoute(Message message, PublishResult result) {
         // A user without the permission must not be able to displace the events of an address.
-        if (!history.isOn() || result == PublishRefusal.NO_ACCESS) {
+        if (!observer.isObserving() || result == PublishRefusal.NO_ACCESS) {
             return;
         }
         sender = sender == null ? session.description() : sender;
         if (result instanceof PublishRefusal refusal) {
-            history.onSent(message, RoutingResult.EMPTY.targets(), sender, () -> "refused: "
+            observer.onRouted(message, RoutingResult.EMPTY.targets(), sender, false, () -> "refused: "
                     + Objects.requireNonNullElse(refusal.limitReason(), "the exchange does not exist or is internal"));
-        } else if (result instanceof RoutingResult route && isAdmin() && message.historyId() != null) {
-            history.onReplayed(message, route.targets(), sender);
-        } else if (result instanceof RoutingResult route) {
-            history.onSent(message, route.targets(), sender, () -> whyUnrouted(message));
+        } else if (result instanceof RoutingResult route ) {
+ observer.onRouted(message, route.targets(), sender, isAdmin(), () -> whyUnrouted(message));
         }
     }
 
@@ -664,7 +662,7 @@ public final class SessionProducers
         context.counters().increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
-        recordSend(message, route);
+        reportRoute(message, route);
         RoutedPublish publish = new RoutedPublish(message, route, multicast, completion, producer);
         if (onCredit) {
             publisher.publishInMemory(publish);

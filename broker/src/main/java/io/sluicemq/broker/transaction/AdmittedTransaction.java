@@ -37,7 +37,7 @@ public final class AdmittedTransaction {
             QueueProxy target = request.targets()[i];
             all.put(target.queue(), new Batch(request.messagesFor(target), request.isReserved(i)));
         }
-        request.historyBatches().forEach((stream, records) -> all.put(stream.queue(), new Batch(records, false)));
+        request.tapBatches().forEach((tap, records) -> all.put(tap.queue(), new Batch(records, false)));
         return all;
     }
 

@@ -316,14 +316,14 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
         QueueProxy[] routed = publish.route().targets();
         publish.removeTargets(full, here);
-        transaction.session().host().history(here).onDropped(publish.historyId(), routed, publish.route().targets());
+        transaction.session().host().observer(here.loop()).onDropped(publish.historyId(), routed, publish.route().targets());
     }
 
-    /** Returns the records for each history's stream. Call once all bodies are journaled. */
-    Map<QueueProxy, List<CommittedMessage>> historyBatches() {
-        Map<QueueProxy, List<CommittedMessage>> streams = new LinkedHashMap<>(0);
-        all.forEach(publish -> publish.addToHistory(streams));
-        return streams;
+    /** Returns the records for each tap. Call once all bodies are journaled. */
+    Map<QueueProxy, List<CommittedMessage>> tapBatches() {
+        Map<QueueProxy, List<CommittedMessage>> taps = new LinkedHashMap<>(0);
+        all.forEach(publish -> publish.addToTap(taps));
+        return taps;
     }
 
     private void recountExchanges() {

@@ -226,8 +226,8 @@ final class CommitTask implements Runnable {
             task.add(SlicedTask.ranges(
                     messages.size(), (from, to) -> enqueue(proxy, messages.subList(from, to), reserved)));
         }
-        request.historyBatches().forEach((stream, records) -> task.add(
-                SlicedTask.ranges(records.size(), (from, to) -> enqueue(stream, records.subList(from, to), false))));
+        request.tapBatches().forEach((tap, records) -> task.add(
+                SlicedTask.ranges(records.size(), (from, to) -> enqueue(tap, records.subList(from, to), false))));
         for (PendingSettlement settlement : acks) {
             task.forEach(settlement.deliveries(), delivery -> settle(delivery, settlement.outcome()));
         }

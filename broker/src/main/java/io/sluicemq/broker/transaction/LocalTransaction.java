@@ -47,8 +47,8 @@ public final class LocalTransaction implements Transaction {
         /** Authorizes and routes a message; returns a {@link RoutingResult}, a pending result or a refusal. */
         PublishResult route(Message message);
 
-        /** Gives a routed message its ID and its first event, if a history applies to it. */
-        void recordSend(Message message, PublishResult result);
+        /** Passes the result of routing a message to the virtual host's observer. */
+        void reportRoute(Message message, PublishResult result);
 
         SessionTransactions transactions();
 
@@ -159,7 +159,7 @@ public final class LocalTransaction implements Transaction {
     }
 
     private void add(TransactionBuffer buffer, Message message, PublishResult found) {
-        session.recordSend(message, found);
+        session.reportRoute(message, found);
         if (found instanceof RoutingResult route && route.size() > 0) {
             buffer.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
         } else if (found == PublishResult.REQUEST) {
@@ -194,7 +194,7 @@ public final class LocalTransaction implements Transaction {
         if (route.persistsAll()) {
             message.makeDurable();
         }
-        session.recordSend(message, route);
+        session.reportRoute(message, route);
         var _ = session.blockCommit(route, message.durable()); // notifies the session of an alarm, as routing does
         MulticastAccounts reached = MulticastAccounts.of(session.host(), message);
         uncommitted.add(new PendingPublish(

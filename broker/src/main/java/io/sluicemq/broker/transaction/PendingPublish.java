@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DuplicateId;
@@ -12,8 +13,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.SharedMessageState;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
-import io.sluicemq.broker.feature.history.RecordReference;
+import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RouteProbe;
@@ -52,8 +52,8 @@ final class PendingPublish implements CommittedMessage {
 
     private final @Nullable HistoryId historyId;
 
-    /** The stream of a history that shares the body record, or null. It needs no admission, so it is not in the route. */
-    private @Nullable QueueProxy stream;
+    /** The {@linkplain PublishObserver#tapFor tap} that shares the body record, or null. */
+    private @Nullable QueueProxy tap;
 
     private @Nullable Message message;
     private @Nullable MessageCapacityCharge charge;
@@ -107,20 +107,20 @@ final class PendingPublish implements CommittedMessage {
         return historyId;
     }
 
-    /** A transient message is stored before it can be paged out. Without a commit, no replay selects it. */
-    void storeIn(HistoryRecorder history) {
-        QueueProxy target = history.streamFor(residentMessage(), route.size());
+    /** A transient message is stored before it can be paged out. The observer learns whether it was committed. */
+    void notifyStored(PublishObserver observer) {
+        QueueProxy target = observer.tapFor(residentMessage(), route.size());
         if (isJournaled() && target != null) {
-            stream = target;
+            tap = target;
         } else {
-            history.store(target, residentMessage(), BrokerJournal.NONE, 0);
+            observer.onStored(target, residentMessage(), BrokerJournal.NONE, 0);
         }
     }
 
-    /** Adds the body record to the batch of its history's stream, which takes over its share. */
-    void addToHistory(Map<QueueProxy, List<CommittedMessage>> batches) {
-        if (stream != null) {
-            batches.computeIfAbsent(stream, _ -> new ArrayList<>())
+    /** Adds the body record to the batch of its tap, which takes over its share. */
+    void addToTap(Map<QueueProxy, List<CommittedMessage>> batches) {
+        if (tap != null) {
+            batches.computeIfAbsent(tap, _ -> new ArrayList<>())
                     .add(new RecordReference(metadata.headerBytes(), metadata.bodyBytes(), bodyPosition, bodyShare));
         }
     }
@@ -211,7 +211,7 @@ final class PendingPublish implements CommittedMessage {
     boolean appendBody(BrokerJournal journal) {
         if (isJournaled() && bodyPosition == BrokerJournal.NONE) {
             bodyPosition =
-                    journal.appendBody(residentMessage(), RecordReference.queueIds(route.journaledIds(), stream));
+                    journal.appendBody(residentMessage(), RecordReference.queueIds(route.journaledIds(), tap));
             if (bodyPosition == BrokerJournal.NONE) {
                 return false;
             }
@@ -244,7 +244,7 @@ final class PendingPublish implements CommittedMessage {
         return new CommitRecord.Publish(
                 bodyPosition, bodyRecordBytes, metadata.priority(), metadata.bodyBytes(), nowMillis,
                 metadata.ttlMillis(), metadata.notBeforeMillis(),
-                RecordReference.queueIds(route.journaledIds(), stream), duplicateId);
+                RecordReference.queueIds(route.journaledIds(), tap), duplicateId);
     }
 
     /** Call before the queues receive the message. */
@@ -282,7 +282,7 @@ final class PendingPublish implements CommittedMessage {
     void removeTargets(Predicate<QueueProxy> removed, LoopContext here) {
         Arrays.stream(route.targets()).filter(removed).forEach(target -> releaseShare(target, here));
         route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
-        releaseUnusedHistory(here);
+        releaseUnusedTap(here);
     }
 
     /** Removes all targets and releases the records. */
@@ -291,13 +291,13 @@ final class PendingPublish implements CommittedMessage {
             releaseShare(target, here);
         }
         route = RoutingResult.EMPTY;
-        releaseUnusedHistory(here);
+        releaseUnusedTap(here);
     }
 
-    private void releaseUnusedHistory(LoopContext here) {
-        if (stream != null && !isJournaled()) {
-            releaseShare(stream, here);
-            stream = null;
+    private void releaseUnusedTap(LoopContext here) {
+        if (tap != null && !isJournaled()) {
+            releaseShare(tap, here);
+            tap = null;
         }
     }
 

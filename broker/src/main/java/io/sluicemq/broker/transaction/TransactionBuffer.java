@@ -39,8 +39,8 @@ final class TransactionBuffer {
     private static final int TARGET_BYTES = 16;
     /** Additional heap size of a duplicate ID and its claim. */
     private static final int DUPLICATE_ID_BYTES = 160;
-    /** Additional heap size of a history ID and the history's reference to the record. */
-    private static final int HISTORY_BYTES = 120;
+    /** Additional heap size of the ID from an observer and a tap's reference to the record. */
+    private static final int OBSERVED_BYTES = 120;
 
     /** Memory up to which a transaction is exempt from the shared limit, so that large ones cannot make it fail. */
     private static final long EXEMPT_BYTES = 256L << 10;
@@ -83,10 +83,10 @@ final class TransactionBuffer {
     void add(PendingPublish publish) {
         if (failure != null) {
             here.counters().increment(Counter.REFUSED_BY_POLICY);
-            session.host().history(here).onRefused(publish.historyId(), failure);
+            session.host().observer(here.loop()).onRefused(publish.historyId(), failure);
             return;
         }
-        publish.storeIn(session.host().history(here));
+        publish.notifyStored(session.host().observer(here.loop()));
         publishes.add(publish);
         addToBatches(publish);
         queueEntries += publish.route().size();
@@ -246,7 +246,7 @@ final class TransactionBuffer {
                 here.counters().increment(Counter.PAGED_OUT);
                 here.counters().add(Counter.PAGED_OUT_BYTES, bytes);
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route().size()
-                        + (publish.historyId() == null ? 0 : HISTORY_BYTES)
+                        + (publish.historyId() == null ? 0 : OBSERVED_BYTES)
                         + (publish.duplicateId() == null ? 0 : DUPLICATE_ID_BYTES);
                 adjustMemory(remaining - publish.residentBytes(), -MemoryBudget.largePart(bytes));
             }
@@ -388,7 +388,7 @@ final class TransactionBuffer {
             while (count < max && remaining.hasNext()) {
                 PendingPublish publish = remaining.next();
                 count += publish.route().size();
-                session.host().history(here).onDiscarded(publish.historyId(), "", "the transaction was rolled back");
+                session.host().observer(here.loop()).onDiscarded(publish.historyId(), "the transaction was rolled back");
                 publish.discard(here);
             }
             return count;

@@ -2,6 +2,8 @@ package io.sluicemq.broker.feature.history;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.eventloop.RecordReference;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -43,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * recording one never re-enters the journal or a queue.
  */
 @LoopOwned
-public final class HistoryRecorder {
+public final class HistoryRecorder implements PublishObserver {
     /** The longest time for which an event stays in memory while the journal has capacity. */
     static final long FLUSH_MILLIS = 100;
 
@@ -88,32 +90,28 @@ public final class HistoryRecorder {
     }
 
     /** Returns whether the virtual host has a history. */
-    public boolean isOn() {
+    @Override
+    public boolean isObserving() {
         return !catalog.get().all().isEmpty();
     }
 
     // ---- sends
 
-    /**
-     * Gives a routed message its ID, if a history applies to it.
-     *
-     * @param whyNowhere explains an empty route
-     */
-    public void onSent(Message message, QueueProxy[] targets, String client, Supplier<String> whyNowhere) {
-        if (historyFor(message, targets) instanceof HistorySettings history) {
+    /** Gives the message its ID, if a history applies to it. A replayed one keeps its ID, and is not stored again. */
+    @Override
+    public void onRouted(Message message, QueueProxy[] targets, String client, boolean byOperator, Supplier<String> whyNowhere) {
+        if (byOperator && message.historyId() != null) {
+            recordSend(message, HistoryEventKind.REPLAYED, "", client, "", targets);
+        } else if (historyFor(message, targets) instanceof HistorySettings history) {
             recordSend(message.historyId(newId(history)), HistoryEventKind.SENT, "", client,
                     targets.length == 0 ? whyNowhere.get() : "", targets);
         }
     }
 
-    /** Records a message that has kept its ID, so that the history does not store it again. */
-    public void onReplayed(Message message, QueueProxy[] targets, String client) {
-        recordSend(message, HistoryEventKind.REPLAYED, "", client, "", targets);
-    }
-
     /** Continues the history of a dead letter or a deferred message, unless its target has another one. */
+    @Override
     public void onDeadLettered(Queue source, @Nullable HistoryId id, Message deadLetter, QueueProxy[] targets) {
-        if (!isOn()) {
+        if (!isObserving()) {
             return;
         }
         if (id != null) {
@@ -204,16 +202,22 @@ public final class HistoryRecorder {
         }
     }
 
+    @Override
+    public void onDiscarded(@Nullable HistoryId id, String reason) {
+ recordDiscard(id, "", reason);
+}
+
     /** Records that a message does not enter a queue, or any queue if the name is empty. */
-    public void onDiscarded(@Nullable HistoryId id, String queue, String reason) {
+    private void recordDiscard(@Nullable HistoryId id, String queue, String reason) {
         if (id != null) {
             record(id, context.loop().currentTimeMillis(), HistoryEventKind.DISCARDED, queue, "", reason);
         }
     }
 
+    @Override
     public void onRefused(@Nullable HistoryId id, BrokerError error) {
         if (id != null) {
-            onDiscarded(id, "", switch (error) {
+            onDiscarded(id, switch (error) {
                 case BrokerError.AddressFull _ -> "refused: the address is full";
                 case BrokerError.LimitReached limit -> "refused: the limit on " + limit.resource() + " is reached";
                 case BrokerError.Overloaded overload -> "refused for lack of " + overload.resource().description();
@@ -223,12 +227,12 @@ public final class HistoryRecorder {
         }
     }
 
-    /** Records the queues that the drop policy has removed from a route. */
+    @Override
     public void onDropped(@Nullable HistoryId id, QueueProxy[] routed, QueueProxy[] remaining) {
         if (id != null && routed.length > remaining.length) {
             Set<QueueProxy> kept = Set.of(remaining);
             Stream.of(routed).filter(each -> !kept.contains(each))
-                    .forEach(each -> onDiscarded(id, each.queue().name(), "the address is full"));
+                    .forEach(each -> recordDiscard(id, each.queue().name(), "the address is full"));
         }
     }
 
@@ -248,19 +252,15 @@ public final class HistoryRecorder {
         });
     }
 
-    /** Returns the stream that is to share the record of a message for this many queues, or null. */
-    public @Nullable QueueProxy streamFor(Message message, int queues) {
+    @Override
+    public @Nullable QueueProxy tapFor(Message message, int queues) {
         return message.historyId() instanceof HistoryId id && id.hop() == 0 && queues < MessageRecord.MAX_QUEUES
                 && !exceedsChunkIndex(message, MAX_INDEX_PART)
                 && catalog.get().find(id.history()) instanceof MessageHistory history ? history.messages() : null;
     }
 
-    /**
-     * Adds a message to the result of {@link #streamFor}.
-     *
-     * @param position of a record that names the stream, or {@link BrokerJournal#NONE} if no queue needs a record
-     */
-    public void store(@Nullable QueueProxy stream, Message message, long position, int share) {
+    @Override
+    public void onStored(@Nullable QueueProxy stream, Message message, long position, int share) {
         if (stream == null) {
             if (message.historyId() instanceof HistoryId id && id.hop() == 0) {
                 onNotStored(id);
@@ -348,7 +348,8 @@ public final class HistoryRecorder {
         return backlogs;
     }
 
-    /** Writes as many events as the journal accepts. Call again when it has capacity. */
+    /** Writes as many events as the journal accepts. */
+    @Override
     public void flush() {
         for (Buffer each : List.copyOf(buffers)) {
             if (each.flush()) {

@@ -179,7 +179,7 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
     }
 
     private void recordUnread(long location, int sizeBytes, HistoryEventKind kind, String reason) {
-        if (traced && recorder.isOn()) {
+        if (traced && recorder.isObserving()) {
             long now = queue.loop().currentTimeMillis();
             add(new Waiting(PagedIndex.position(location), sizeBytes, now, WAITING_BYTES, id -> {
                 if (id != null) {

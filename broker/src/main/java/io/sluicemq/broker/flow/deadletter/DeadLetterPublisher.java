@@ -17,7 +17,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.feature.history.RecordReference;
+import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.BlockedRequest;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
@@ -212,7 +212,7 @@ public final class DeadLetterPublisher {
     }
 
     void recordDeadLetter(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
-        host.history(context).onDeadLettered(
+        host.observer(context.loop()).onDeadLettered(
                 source.queue(), source.message().historyId(), deadLetter, targets.toArray(QueueProxy[]::new));
     }
 
@@ -319,7 +319,7 @@ public final class DeadLetterPublisher {
         @Override
         protected void onAdmitted() {
             QueueProxy[] targets = targets();
-            host.history(context).onDropped(message().historyId(), routed(), targets);
+            host.observer(context.loop()).onDropped(message().historyId(), routed(), targets);
             if (targets.length == 0) {
                 finish();
                 return;
@@ -352,10 +352,10 @@ public final class DeadLetterPublisher {
             RoutingResult route = admitted.plus(host.lateSubscribers(message, routed()));
             long position = BrokerJournal.NONE;
             int share = 0;
-            QueueProxy stream = host.history(context).streamFor(message, route.size());
+            QueueProxy tap = host.observer(context.loop()).tapFor(message, route.size());
             if (route.isJournaled(message.durable())) {
                 position = context.journal().append(message,
-                        RecordReference.queueIds(route.journaledIds(message.durable()), stream), source.removal());
+                        RecordReference.queueIds(route.journaledIds(message.durable()), tap), source.removal());
                 if (position == BrokerJournal.NONE) {
                     return false;
                 }
@@ -363,7 +363,7 @@ public final class DeadLetterPublisher {
             } else {
                 message.published(context.loop().currentTimeMillis());
             }
-            host.history(context).store(stream, message, position, share);
+            host.observer(context.loop()).onStored(tap, message, position, share);
             route.share(message, admitted.size(), context.memory());
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
@@ -423,7 +423,7 @@ public final class DeadLetterPublisher {
                 return;
             }
             context.counters().addDropped(RemovalReason.of(source.reason()));
-            host.history(context).onRefused(message().historyId(), error);
+            host.observer(context.loop()).onRefused(message().historyId(), error);
             finish();
         }
 

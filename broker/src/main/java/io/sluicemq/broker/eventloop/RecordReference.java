@@ -1,27 +1,26 @@
-package io.sluicemq.broker.feature.history;
+package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
-/** Adds a journal record to the stream of a history. The stream never holds the message in memory. */
+/** Adds a journal record to a {@linkplain PublishObserver#tapFor tap}, which never holds the message in memory. */
 public record RecordReference(Metadata metadata, long position, int recordShare) implements CommittedMessage {
     public RecordReference(int headerBytes, int bodyBytes, long position, int recordShare) {
         this(new Metadata(headerBytes, bodyBytes, 0, Message.NO_TTL, 0, ConnectionIdentity.NO_CONNECTION), position,
                 recordShare);
     }
 
-    /** Returns the queues that a record names if the stream, which may be null, shares it. */
-    public static long[] queueIds(long[] own, @Nullable QueueProxy stream) {
-        if (stream == null) {
+    /** Returns the queues that a record names if the tap, which may be null, shares it. */
+    public static long[] queueIds(long[] own, @Nullable QueueProxy tap) {
+        if (tap == null) {
             return own;
         }
         long[] all = Arrays.copyOf(own, own.length + 1);
-        all[own.length] = stream.queue().id();
+        all[own.length] = tap.queue().id();
         return all;
     }
 
