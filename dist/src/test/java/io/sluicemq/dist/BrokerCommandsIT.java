@@ -157,7 +157,7 @@ class BrokerCommandsIT {
                 .endsWith(", did you mean slow_consumer?\n");
         String kinds = shell.run("get", "events", "teapots").err();
         for (BrokerEvent.Kind kind : BrokerEvent.Kind.values()) {
-            assertThat(kinds.contains(kind.name().toLowerCase(Locale.ROOT))).as("%s", kind).isEqualTo(kind.inHistory());
+            assertThat(kinds.contains(kind.name().toLowerCase(Locale.ROOT))).as("%s", kind).isEqualTo(kind.isKept());
         }
         assertThat(shell.run("get", "queues", "--reverse").code()).isEqualTo(2);
         assertThat(shell.run("get", "queues", "--limit", "0").code()).isEqualTo(2);

@@ -36,7 +36,7 @@ public final class AdminSocketExchange extends InputStream {
     private int status;
     private boolean moreChunks;
 
-    /** A server at its connection limit ends a streamed body by closing the connection. */
+    /** A server at its connection limit ends a chunked body by closing the connection. */
     private boolean endsWithConnection;
 
     /** The unread bytes of the body, or of its current chunk. */

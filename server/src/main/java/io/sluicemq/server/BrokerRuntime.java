@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
@@ -79,7 +79,7 @@ final class BrokerRuntime {
     private volatile @Nullable EngineRuntime serving;
 
     /** Null with a temporary directory, and until an engine is attached. */
-    private volatile @Nullable HistorySaver history;
+    private volatile @Nullable ActivitySaver activity;
 
     private volatile boolean stopped;
 
@@ -165,9 +165,9 @@ final class BrokerRuntime {
         serving = next;
         settings().setEpoch(epoch);
         if (!data().isTemporary()) {
-            HistorySaver saver = new HistorySaver(this, next);
+            ActivitySaver saver = new ActivitySaver(this, next);
             saver.start();
-            history = saver;
+            activity = saver;
         }
         if (started.shards() != null) {
             next.joinShards(new ShardRuntime(this, next, reloader().shards()), reloader().links());
@@ -179,18 +179,18 @@ final class BrokerRuntime {
 
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
     void detach() {
-        saveHistory();
+        saveActivity();
         settings().setEpoch(null);
         serving = null;
     }
 
-    /** Saves the history of the attached engine for the last time. */
-    void saveHistory() {
-        Optional.ofNullable(history).ifPresent(HistorySaver::stop);
+    /** Saves the recent activity of the attached engine for the last time. */
+    void saveActivity() {
+        Optional.ofNullable(activity).ifPresent(ActivitySaver::stop);
     }
 
-    CompletableFuture<BlockingHistory> clusterBlockingHistory() {
-        return node == null ? CompletableFuture.completedFuture(BlockingHistory.NONE) : node.blocks().history();
+    CompletableFuture<BlockingEpisodes> clusterBlockingEpisodes() {
+        return node == null ? CompletableFuture.completedFuture(BlockingEpisodes.NONE) : node.blocks().episodes();
     }
 
     private void openClusterNode(ClusterConfig cluster) {
@@ -462,7 +462,7 @@ final class BrokerRuntime {
             node.stop();
         } else if (serving != null) {
             closeConnections(serving);
-            saveHistory();
+            saveActivity();
         }
         if (users != null) {
             users.close();
@@ -475,7 +475,7 @@ final class BrokerRuntime {
         }
         boolean stored = serving().map(EngineRuntime::close).orElse(true);
         if (settings != null) {
-            settings.documents().close(); // the last save of the history may have outlasted its timeout
+            settings.documents().close(); // the last save of the recent activity may have outlasted its timeout
         }
         if (data != null && stored) {
             try {

@@ -4,7 +4,7 @@ import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.blocking.BlockingEpisode.Note;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.base.Loop;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -62,7 +62,7 @@ final class ClusterBlockRecorder {
         }
     }
 
-    CompletableFuture<BlockingHistory> history() {
+    CompletableFuture<BlockingEpisodes> episodes() {
         return CompletableFuture.supplyAsync(episodes::snapshot, loop::execute);
     }
 }

@@ -145,7 +145,7 @@ final class EngineRuntime {
                 onJournalFailed.accept(state.reason());
             }
         });
-        engine.startTrafficHistory();
+        engine.startTrafficSampling();
         engine.hostLimits(config.hostLimits());
         engine.topologyMemory().capacity(config.limits().topologyMemory());
         engine.connectionMemory().capacity(config.limits().connectionMemory());

@@ -125,7 +125,7 @@ final class EpochRunner {
         if (finished.isDone() && !epoch.ended().isDone()) {
             engine.drainLinks();
             closeConnections(finished.join(), EngineRuntime.FORCE_CLOSE_TIMEOUT);
-            runtime.saveHistory();
+            runtime.saveActivity();
             engine.checkpoint();
         } else {
             if (cluster.status().leader() == null) {

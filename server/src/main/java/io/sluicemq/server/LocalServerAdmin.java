@@ -19,7 +19,7 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardAdmin;
@@ -128,8 +128,8 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public CompletableFuture<BlockingHistory> clusterBlockingHistory() {
-        return broker.clusterBlockingHistory();
+    public CompletableFuture<BlockingEpisodes> clusterBlockingEpisodes() {
+        return broker.clusterBlockingEpisodes();
     }
 
     @Override

@@ -27,7 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores the settings, the history and a cluster's users. A single broker writes files in its data directory. A cluster
+ * Stores the settings, the recent activity and a cluster's users. A single broker writes files in its data directory. A cluster
  * replicates the same text, and each node copies the settings and users to those files for backups. Thread-safe; a
  * document has one writer at a time.
  */
@@ -150,7 +150,7 @@ final class SettingsDocuments {
         try {
             if (runtime.node().isPresent()) {
                 Optional.ofNullable(epoch).orElseThrow(runtime.node().get()::unavailable).putDocument(name, content);
-                if (!name.equals(HistorySaver.DOCUMENT) && !name.equals(READINESS)) {
+                if (!name.equals(ActivitySaver.DOCUMENT) && !name.equals(READINESS)) {
                     mirror(name, content);
                 }
             } else if (data != null) {

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.topology.AddressSpec;
@@ -106,19 +106,19 @@ public interface BrokerAdmin extends MessageAdmin {
     /** Returns the addresses at which persistent messages have recently reached no queue, the latest first. */
     CompletableFuture<List<UnroutedView>> unrouted();
 
-    CompletableFuture<BlockingHistory> blockingHistory();
+    CompletableFuture<BlockingEpisodes> blockingEpisodes();
 
-    /** Adds the history of an earlier broker, except that of deleted virtual hosts. Events are given oldest first. */
-    CompletableFuture<?> restoreHistory(BlockingHistory blocking, List<BrokerEvent> events);
+    /** Adds the episodes and events of an earlier broker, except those of deleted virtual hosts. Events are given oldest first. */
+    CompletableFuture<?> restoreActivity(BlockingEpisodes blocking, List<BrokerEvent> events);
 
     /** Returns the last hour of the whole broker, oldest first. */
-    CompletableFuture<List<TrafficSample>> trafficHistory();
+    CompletableFuture<List<TrafficSample>> trafficSamples();
 
     /** Returns the sum over the queues of these virtual hosts. It is shorter than an hour if memory was lacking. */
-    CompletableFuture<List<TrafficSample>> trafficHistory(List<String> virtualHosts);
+    CompletableFuture<List<TrafficSample>> trafficSamples(List<String> virtualHosts);
 
     /** Returns the last hour of a queue, or less if busier queues took the memory. */
-    CompletableFuture<List<TrafficSample>> trafficHistory(String virtualHost, String queue);
+    CompletableFuture<List<TrafficSample>> trafficSamples(String virtualHost, String queue);
 
     void recordEvent(BrokerEvent.Kind kind, String virtualHost, String subject, String text);
 

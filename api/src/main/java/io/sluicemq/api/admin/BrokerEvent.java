@@ -3,13 +3,13 @@ package io.sluicemq.api.admin;
 import java.util.Map;
 
 /**
- * Something that happened in the broker. The history and the event messages for clients both derive from it.
+ * Something that happened in the broker. The recent events and the event messages for clients both derive from it.
  *
  * @param atMillis the time in epoch milliseconds
  * @param virtualHost empty if the event does not concern a virtual host
  * @param subject the name of the affected queue, connection or file
- * @param text a description for operators; may be empty unless the kind is {@linkplain Kind#inHistory in the history}
- * @param fields the details that apply to the event; the history need not keep them
+ * @param text a description for operators; may be empty unless the kind is {@linkplain Kind#isKept kept}
+ * @param fields the details that apply to the event; the recent events need not keep them
  */
 public record BrokerEvent(
         long atMillis, Kind kind, String virtualHost, String subject, String text, Map<Field, Object> fields) {
@@ -18,7 +18,7 @@ public record BrokerEvent(
         this(atMillis, kind, virtualHost, subject, text, Map.of());
     }
 
-    /** Event types, whose names appear in the HTTP API. Each has its own history, so none can evict another. */
+    /** Event types, whose names appear in the HTTP API. Each has its own buffer, so none can evict another. */
     public enum Kind {
         CONNECTION_OPENED,
         CONNECTION_CLOSED,
@@ -35,7 +35,7 @@ public record BrokerEvent(
         /** An operator performed an admin action. */
         ADMIN_ACTION,
 
-        // The history omits the following kinds, so they are emitted only while a client subscribes to events.
+        // The following kinds are not kept, so they are emitted only while a client subscribes to events.
         QUEUE_CREATED,
         QUEUE_DELETED,
         TOPIC_CREATED,
@@ -52,7 +52,7 @@ public record BrokerEvent(
         LINK_CONNECTED,
         LINK_DISCONNECTED;
 
-        public boolean inHistory() {
+        public boolean isKept() {
             return compareTo(ADMIN_ACTION) <= 0;
         }
     }

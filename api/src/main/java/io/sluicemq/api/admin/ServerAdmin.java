@@ -1,7 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardAdmin;
@@ -67,7 +67,7 @@ public interface ServerAdmin {
     Optional<ShardAdmin> shardAdmin();
 
     /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
-    CompletableFuture<BlockingHistory> clusterBlockingHistory();
+    CompletableFuture<BlockingEpisodes> clusterBlockingEpisodes();
 
     /** Returns the effective settings by key, in reference order and without secrets. */
     Map<String, String> settings();

@@ -2,7 +2,7 @@ package io.sluicemq.api.blocking;
 
 import io.sluicemq.api.blocking.BlockingEpisode.Note;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
-import io.sluicemq.api.blocking.BlockingHistory.Eviction;
+import io.sluicemq.api.blocking.BlockingEpisodes.Eviction;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
@@ -218,7 +218,7 @@ public final class BlockingEpisodeBuffer {
     }
 
     /** Adds the episodes of an earlier broker. One that was ongoing ends when it was last recorded. */
-    public void restore(BlockingHistory past) {
+    public void restore(BlockingEpisodes past) {
         sinceMillis = Math.min(sinceMillis, past.sinceMillis());
         past.evictions().forEach(this::addEviction);
         long epochNanos = loop.nanoTime() - nanos(loop.currentTimeMillis());
@@ -269,10 +269,10 @@ public final class BlockingEpisodeBuffer {
         return evicted;
     }
 
-    public BlockingHistory snapshot() {
+    public BlockingEpisodes snapshot() {
         loop.assertCurrent();
         long now = loop.nanoTime();
-        return new BlockingHistory(
+        return new BlockingEpisodes(
                 sinceMillis, episodes.stream().map(each -> each.view(now)).toList(), List.copyOf(evictions.values()));
     }
 

@@ -29,6 +29,6 @@ public interface BridgeDelivery extends Delivery {
      */
     List<String> topics();
 
-    /** Sets the peer's reason for the dead-letter history, which keeps 256 characters. Call before rejecting. */
+    /** Sets the peer's reason for the dead-letter event, which keeps 256 characters. Call before rejecting. */
     void setRefusal(String reason);
 }

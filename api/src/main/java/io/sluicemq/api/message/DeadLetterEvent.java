@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One entry in a message's dead-letter history ({@code x-death}).
+ * One entry in a message's dead-letter events ({@code x-death}).
  *
  * @param count the number of occurrences for this queue and reason
  * @param firstTimeMillis the first occurrence, in epoch milliseconds
@@ -100,7 +100,7 @@ public record DeadLetterEvent(
             this.label = label;
         }
 
-        /** Returns the name used in the dead-letter history. */
+        /** Returns the name used in the dead-letter events. */
         public String label() {
             return label;
         }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * Setters may be called only before the message is passed to queues. After that it is effectively immutable and is
  * shared between queues and event loops.
  *
- * <p>The dead-letter history is stored separately from the bytes; the format encodes it on delivery. A large body is
+ * <p>The dead-letter events are stored separately from the bytes; the format encodes them on delivery. A large body is
  * not on the heap; see {@link #chunks}.
  */
 public sealed class Message {
@@ -121,7 +121,7 @@ public sealed class Message {
         this.deaths = deaths;
     }
 
-    /** Returns a copy for dead-lettering, with the given history and without a time-to-live or publisher. */
+    /** Returns a copy for dead-lettering, with the given events and without a time-to-live or publisher. */
     public Message deadLettered(String exchange, String routingKey, List<String> extraKeys,
             List<DeadLetterEvent> deaths) {
         return new Message(
@@ -130,7 +130,7 @@ public sealed class Message {
     }
 
     /**
-     * Returns a copy that an operator sends to an address. It keeps the dead-letter history, the expiry time and a
+     * Returns a copy that an operator sends to an address. It keeps the dead-letter events, the expiry time and a
      * delivery time in the future.
      */
     public Message republished(String exchange, String routingKey, long nowMillis) {
@@ -141,15 +141,15 @@ public sealed class Message {
                 deaths).group(group).notBefore(notBeforeMillis > nowMillis ? notBeforeMillis : 0).withChunksOf(this);
     }
 
-    /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter history. */
-    public Message forwarded(List<String> nodes, List<DeadLetterEvent> history) {
-        return forwarded(nodes, history, extraKeys);
+    /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter events. */
+    public Message forwarded(List<String> nodes, List<DeadLetterEvent> deaths) {
+        return forwarded(nodes, deaths, extraKeys);
     }
 
     /** Like {@link #forwarded(List, List)}, and replaces the {@link #extraKeys}. */
-    public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
+    public Message forwarded(List<String> nodes, List<DeadLetterEvent> deaths, List<String> keys) {
         Message copy = new Message(
-                format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
+                format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, deaths);
         copy.rare = new RareFields(List.of(), nodes, null, null, null, null);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
@@ -373,7 +373,7 @@ public sealed class Message {
         return this;
     }
 
-    /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC), until routed. */
+    /** Returns the routing keys that are hidden from consumers and the dead-letter events (BCC), until routed. */
     public List<String> hiddenKeys() {
         return rare.hiddenKeys;
     }
@@ -494,7 +494,7 @@ public sealed class Message {
         return connectionId != ConnectionIdentity.NO_CONNECTION && connectionId == publisherId;
     }
 
-    /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */
+    /** Returns the dead-letter events, newest first; empty if the message was never dead-lettered. */
     public List<DeadLetterEvent> deaths() {
         return deaths;
     }
@@ -545,12 +545,12 @@ public sealed class Message {
         return headerBytes() + bodyBytes() + OVERHEAD_BYTES;
     }
 
-    /** Returns the memory used by the message when it is in one queue: its size and history, without its chunks. */
+    /** Returns the memory used by the message when it is in one queue: its size and metadata, without its chunks. */
     public int memoryBytes() {
-        return sizeBytes() + historyBytes();
+        return sizeBytes() + metadataBytes();
     }
 
-    final int historyBytes() {
+    final int metadataBytes() {
         int bytes = rare.arrivals == null ? 0 : rare.arrivals.memoryBytes();
         bytes += rare.historyId == null ? 0 : HistoryId.MEMORY_BYTES;
         bytes += 2 * Math.max(0, routingKey.length() - UNCHARGED_KEY_CHARACTERS);
@@ -605,7 +605,7 @@ public sealed class Message {
 
         @Override
         public int memoryBytes() {
-            return headerBytes() + bodyPrefix().length + chunks.heapBytes() + OVERHEAD_BYTES + historyBytes();
+            return headerBytes() + bodyPrefix().length + chunks.heapBytes() + OVERHEAD_BYTES + metadataBytes();
         }
     }
 

@@ -51,17 +51,17 @@ public interface MessageFormat {
         return null;
     }
 
-    /** Returns the dead-letter history supplied by the sender, newest first, without malformed entries. */
+    /** Returns the dead-letter events supplied by the sender, newest first, without malformed entries. */
     default List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
         return List.of();
     }
 
-    /** Returns the broker's dead-letter history or, if that is empty, the sender's. */
+    /** Returns the broker's dead-letter events or, if there are none, the sender's. */
     default List<DeadLetterEvent> deaths(Message message) {
         return message.deaths().isEmpty() ? senderSuppliedDeaths(message) : message.deaths();
     }
 
-    /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter history; null if none. */
+    /** The message's time-to-live in milliseconds as the sender wrote it, for the dead-letter events; null if none. */
     default @Nullable String originalExpiration(Message message) {
         return message.ttlMillis() == Message.NO_TTL ? null : Long.toString(message.ttlMillis());
     }

@@ -16,9 +16,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param priority from 0 to 255; null if unset
  * @param properties the standard properties that the sender set
- * @param annotations infrastructure metadata, excluding the dead-letter history
+ * @param annotations infrastructure metadata, excluding the dead-letter events
  * @param headers the application headers
- * @param deaths the dead-letter history, newest first: the broker's or, if that is empty, the sender's
+ * @param deaths the dead-letter events, newest first: the broker's or, if there are none, the sender's
  */
 public record PortableMessage(
         @Nullable Integer priority,

@@ -36,7 +36,7 @@ public interface VirtualHostStore {
     /** Deletes a copy in any state, if there is one. */
     CompletableFuture<Void> delete(String name);
 
-    /** A stream of pieces. The caller must close it, because it keeps journal segments from being deleted. */
+    /** A sequence of pieces. The caller must close it, because it keeps journal segments from being deleted. */
     interface Export {
         /** Completes when all clients have closed and the contents are fixed. Call {@link #next} only afterwards. */
         CompletableFuture<VirtualHostSize> size();
@@ -51,7 +51,7 @@ public interface VirtualHostStore {
     interface Import {
         CompletableFuture<Void> write(byte[] piece);
 
-        /** Creates the frozen copy. Fails if the stream is incomplete. A failure can leave a partial copy. */
+        /** Creates the frozen copy. Fails if the export is incomplete. A failure can leave a partial copy. */
         CompletableFuture<Void> finish();
 
         /** Discards what was written, unless {@link #finish} was called. */

@@ -34,7 +34,7 @@ import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.admin.UnroutedView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.admin.XaBranchView;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -59,7 +59,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.DeclarationPlan;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
-import io.sluicemq.broker.observe.traffic.TrafficHistory;
+import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.LargestHolders;
@@ -381,17 +381,17 @@ public abstract class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<BlockingHistory> blockingHistory() {
+    public CompletableFuture<BlockingEpisodes> blockingEpisodes() {
         return BatchedLoopQuery.onLoops(contexts, context -> context.metrics().episodes().snapshot())
-                .thenApply(all -> all.stream().reduce(BlockingHistory.NONE, BlockingHistory::plus));
+                .thenApply(all -> all.stream().reduce(BlockingEpisodes.NONE, BlockingEpisodes::plus));
     }
 
     @Override
-    public CompletableFuture<?> restoreHistory(BlockingHistory blocking, List<BrokerEvent> events) {
+    public CompletableFuture<?> restoreActivity(BlockingEpisodes blocking, List<BrokerEvent> events) {
         Predicate<String> exists = host -> host.isEmpty() || hosts.containsKey(host);
         return BatchedLoopQuery.onLoops(contexts, context -> {
             // Each loop takes a share of the episodes, because each has only a share of the memory.
-            context.metrics().episodes().restore(new BlockingHistory(blocking.sinceMillis(),
+            context.metrics().episodes().restore(new BlockingEpisodes(blocking.sinceMillis(),
                     IntStream.range(0, blocking.episodes().size())
                             .filter(index -> index % contexts.length == context.loop().index())
                             .mapToObj(blocking.episodes()::get)
@@ -405,28 +405,29 @@ public abstract class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<List<TrafficSample>> trafficHistory() {
-        return traffic(contexts, TrafficHistory::ofLoop);
+    public CompletableFuture<List<TrafficSample>> trafficSamples() {
+        return traffic(contexts, TrafficRecorder::ofLoop);
     }
 
     @Override
-    public CompletableFuture<List<TrafficSample>> trafficHistory(List<String> virtualHosts) {
-        return traffic(contexts, history -> history.ofVirtualHosts(virtualHosts));
+    public CompletableFuture<List<TrafficSample>> trafficSamples(List<String> virtualHosts) {
+        return traffic(contexts, recorder -> recorder.ofVirtualHosts(virtualHosts));
     }
 
     @Override
-    public CompletableFuture<List<TrafficSample>> trafficHistory(String virtualHost, String queue) {
+    public CompletableFuture<List<TrafficSample>> trafficSamples(String virtualHost, String queue) {
         QueueProxy proxy = table(virtualHost).queue(queue);
         if (proxy == null) {
             throw new OperationRejectedException(host(virtualHost).noQueue(queue));
         }
-        return traffic(new LoopContext[] {proxy.home()}, history -> history.ofQueue(proxy.queue().gauges().traffic()));
+        return traffic(new LoopContext[] {proxy.home()},
+                recorder -> recorder.ofQueue(proxy.queue().gauges().traffic()));
     }
 
     private CompletableFuture<List<TrafficSample>> traffic(
-            LoopContext[] loops, Function<TrafficHistory, List<TrafficSample>> query) {
-        return BatchedLoopQuery.onLoops(loops, context -> query.apply(context.metrics().history())).thenCompose(
-                parts -> BatchedLoopQuery.query(contexts[0].loop(), () -> contexts[0].metrics().history().sum(parts)));
+            LoopContext[] loops, Function<TrafficRecorder, List<TrafficSample>> query) {
+        return BatchedLoopQuery.onLoops(loops, context -> query.apply(context.metrics().traffic())).thenCompose(
+                parts -> BatchedLoopQuery.query(contexts[0].loop(), () -> contexts[0].metrics().traffic().sum(parts)));
     }
 
     @Override

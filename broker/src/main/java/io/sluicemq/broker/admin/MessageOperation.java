@@ -270,7 +270,7 @@ final class MessageOperation {
     private boolean retry(LocalTransaction transaction, Message message) {
         DeadLetterEvent death = message.deaths().getFirst();
         QueueProxy failed = session.host().table().queue(death.queue());
-        // An internal queue passes a message on to its address, which an imported history can choose.
+        // An internal queue passes a message on to its address, which imported dead-letter events can choose.
         if (failed == null || !failed.isRoutable() || session.producers().checkPublishAccess("", death.queue()) != null
                 || (failed.ownership().is(Ownership.Kind.INTERNAL)
                         && session.producers().checkPublishAccess(death.exchange(), death.routingKey()) != null)) {

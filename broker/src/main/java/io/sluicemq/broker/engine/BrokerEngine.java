@@ -478,10 +478,10 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** Starts to sample message rates and queue depths, which keeps a timer on each loop. Call once. */
-    public void startTrafficHistory() {
+    public void startTrafficSampling() {
         long now = homeLoop().nanoTime();
         for (LoopContext context : contexts) {
-            context.loop().execute(() -> context.metrics().history().start(now));
+            context.loop().execute(() -> context.metrics().traffic().start(now));
         }
     }
 

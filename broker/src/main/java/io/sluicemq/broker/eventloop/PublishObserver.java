@@ -1,13 +1,14 @@
 package io.sluicemq.broker.eventloop;
 
-import java.util.function.Supplier;
-import io.sluicemq.broker.queue.Queue;
-import org.jspecify.annotations.Nullable;
-import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.HistoryId;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.MessageObserver;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The part of a {@link MessageObserver} that follows a virtual host's messages on the producer's loop, from their routing
  * until their queues have them. It may give a message a {@link HistoryId}, by which the later calls name the message even
@@ -26,7 +27,8 @@ public interface PublishObserver {
      * @param byOperator whether an admin operation sends the message
      * @param whyNowhere explains an empty route
      */
-    default void onRouted(Message message, QueueProxy[] targets, String sender, boolean byOperator, Supplier<String> whyNowhere) {}
+    default void onRouted(Message message, QueueProxy[] targets, String sender, boolean byOperator,
+            Supplier<String> whyNowhere) {}
 
     /** Like {@link #onRouted}, for a dead letter or a deferred message that had this ID in its source. */
     default void onDeadLettered(Queue source, @Nullable HistoryId id, Message deadLetter, QueueProxy[] targets) {}

@@ -1,13 +1,11 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.broker.eventloop.PublishObserver;
-import io.sluicemq.base.Loop;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingRules;

@@ -49,7 +49,7 @@ public final class LoopQueueHost implements QueueHost {
         this.context = context;
         this.history = new HistoryRecorder(context, host.histories()::catalog, host.config().names());
         this.services = new QueueServices(
-                context.loop(), context.memory(), context.counters(), context.metrics().history(),
+                context.loop(), context.memory(), context.counters(), context.metrics().traffic(),
                 context.metrics()::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching(),
                 host.share(Resource.TOPOLOGY_MEMORY),

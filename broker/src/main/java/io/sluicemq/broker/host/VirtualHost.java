@@ -2,7 +2,6 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
@@ -18,8 +17,8 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -656,7 +655,7 @@ public final class VirtualHost implements RoutingView {
 
     @Override
     public PublishObserver observer(Loop here) {
- return queueHosts[here.index()].history();
+        return queueHosts[here.index()].history();
     }
 
     public LoopQueueHost queueHost(int loopIndex) {

@@ -652,7 +652,7 @@ public final class MessageRecord {
     private static DeadLetterEvent readDeath(ByteBuffer p) throws MalformedRecordException {
         int flags = NumberCodec.readByte(p);
         if ((flags & ~(CLAIMED | EXPIRATION | DESCRIPTION | ARRIVAL_ADDRESS)) != 0) {
-            throw new MalformedRecordException("unknown dead-letter history flags " + (flags & 0xFF));
+            throw new MalformedRecordException("unknown dead-letter event flags " + (flags & 0xFF));
         }
         DeadLetterEvent.Reason reason = reason(NumberCodec.readByte(p));
         long count = NumberCodec.readVarint(p);

@@ -6,7 +6,7 @@ import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The last three samples of a queue that holds messages. The traffic history samples a queue only in the intervals in
+ * The last three samples of a queue that holds messages. The traffic recorder samples a queue only in the intervals in
  * which it changes, so the samples of a slow queue are further apart, and its rates cover a longer time.
  */
 @LoopOwned

@@ -337,7 +337,7 @@ final class QueueCoordinator extends QueueState {
             });
         }
         if (!removed() && kind() != QueueKind.HISTORY) {
-            services().history().onChanged(traffic);
+            services().traffic().onChanged(traffic);
         }
     }
 
@@ -477,7 +477,7 @@ final class QueueCoordinator extends QueueState {
         throttle().release();
         slowConsumers.stop(SlowConsumerEvent.EndReason.REMOVED);
         if (traffic != null) {
-            services().history().onRemoved(traffic);
+            services().traffic().onRemoved(traffic);
         }
         host.onRemoved(facade);
         setRemoved(true);

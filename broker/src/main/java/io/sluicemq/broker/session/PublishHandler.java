@@ -2,7 +2,6 @@ package io.sluicemq.broker.session;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -12,9 +11,10 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.RecordReference;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.CapacityOverdraft;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -29,6 +28,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.feature.link.BridgeSession;
@@ -333,8 +333,8 @@ public final class SessionProducers
         if (result instanceof PublishRefusal refusal) {
             observer.onRouted(message, RoutingResult.EMPTY.targets(), sender, false, () -> "refused: "
                     + Objects.requireNonNullElse(refusal.limitReason(), "the exchange does not exist or is internal"));
-        } else if (result instanceof RoutingResult route ) {
- observer.onRouted(message, route.targets(), sender, isAdmin(), () -> whyUnrouted(message));
+        } else if (result instanceof RoutingResult route) {
+            observer.onRouted(message, route.targets(), sender, isAdmin(), () -> whyUnrouted(message));
         }
     }
 

@@ -316,7 +316,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
         QueueProxy[] routed = publish.route().targets();
         publish.removeTargets(full, here);
-        transaction.session().host().observer(here.loop()).onDropped(publish.historyId(), routed, publish.route().targets());
+        transaction.session().host().observer(here.loop()).onDropped(publish.historyId(), routed,
+                publish.route().targets());
     }
 
     /** Returns the records for each tap. Call once all bodies are journaled. */

@@ -2,7 +2,6 @@ package io.sluicemq.broker.transaction;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DuplicateId;
@@ -10,10 +9,11 @@ import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.SharedMessageState;
-import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RouteProbe;

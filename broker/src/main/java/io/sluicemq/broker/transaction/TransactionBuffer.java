@@ -388,7 +388,8 @@ final class TransactionBuffer {
             while (count < max && remaining.hasNext()) {
                 PendingPublish publish = remaining.next();
                 count += publish.route().size();
-                session.host().observer(here.loop()).onDiscarded(publish.historyId(), "the transaction was rolled back");
+                session.host().observer(here.loop()).onDiscarded(publish.historyId(),
+                        "the transaction was rolled back");
                 publish.discard(here);
             }
             return count;

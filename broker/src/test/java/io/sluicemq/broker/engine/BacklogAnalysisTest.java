@@ -40,7 +40,7 @@ class BacklogAnalysisTest {
 
     @BeforeEach
     void start() {
-        broker.engine.startTrafficHistory();
+        broker.engine.startTrafficSampling();
         client.declares("q", Map.of());
     }
 

@@ -35,10 +35,10 @@ final class ForwardedHttpCodec {
         out.writeShort(response.status());
         out.writeUTF(Objects.requireNonNullElse(response.contentType(), ""));
         writeMap(out, response.headers());
-        if (response.stream() == null) {
+        if (response.writer() == null) {
             out.write(response.bytes());
         } else {
-            ApiResponse.send(response.stream(), out);
+            ApiResponse.send(response.writer(), out);
         }
     }
 

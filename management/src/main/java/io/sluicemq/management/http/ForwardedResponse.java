@@ -80,7 +80,7 @@ final class ForwardedResponse {
     }
 
     private void write(ApiResponse response) throws IOException {
-        PartStream out = new PartStream(response.stream() instanceof ApiResponse.ConfirmedBody);
+        PartOutputStream out = new PartOutputStream(response.writer() instanceof ApiResponse.ConfirmedBody);
         try {
             ForwardedHttpCodec.writeResponse(new DataOutputStream(out), response);
             out.endPart(LAST);
@@ -103,12 +103,12 @@ final class ForwardedResponse {
         throw new InterruptedIOException("the receiver stopped reading");
     }
 
-    private final class PartStream extends OutputStream {
+    private final class PartOutputStream extends OutputStream {
 
         private final ByteArrayOutputStream part = new ByteArrayOutputStream();
         private final boolean confirmed;
 
-        PartStream(boolean confirmed) {
+        PartOutputStream(boolean confirmed) {
             this.confirmed = confirmed;
         }
 

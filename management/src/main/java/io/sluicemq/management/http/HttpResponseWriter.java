@@ -9,7 +9,7 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.Callback;
 
-/** Writes an {@link ApiResponse} with the default headers. A streamed body blocks the request's thread. */
+/** Writes an {@link ApiResponse} with the default headers. A chunked body blocks the request's thread. */
 final class HttpResponseWriter {
 
     private HttpResponseWriter() {}
@@ -26,8 +26,8 @@ final class HttpResponseWriter {
             headers.put("Content-Type", result.contentType());
         }
         result.headers().forEach(headers::put);
-        if (result.stream() != null) {
-            stream(Response.asBufferedOutputStream(request, response), callback, result.stream());
+        if (result.writer() != null) {
+            writeChunked(Response.asBufferedOutputStream(request, response), callback, result.writer());
             return;
         }
         if (result.status() != 204) {
@@ -38,7 +38,7 @@ final class HttpResponseWriter {
     }
 
     /** A failure must not close the stream, which would make a partial body look complete. */
-    private static void stream(OutputStream out, Callback callback, ApiResponse.BodyWriter body) {
+    private static void writeChunked(OutputStream out, Callback callback, ApiResponse.BodyWriter body) {
         try {
             ApiResponse.send(body, out);
             out.close();

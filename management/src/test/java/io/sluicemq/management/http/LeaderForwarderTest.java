@@ -41,7 +41,7 @@ class LeaderForwarderTest {
     @Test
     void shouldStopWritingOnTheLeaderWhenTheClientDisconnects() throws Exception {
         CompletableFuture<Void> ended = new CompletableFuture<>();
-        ApiResponse response = forward(ApiResponse.streamedJson(out -> {
+        ApiResponse response = forward(ApiResponse.chunkedJson(out -> {
             try {
                 out.write(new byte[3 * PART]);
             } finally {
@@ -51,14 +51,14 @@ class LeaderForwarderTest {
         OutputStream disconnected = OutputStream.nullOutputStream();
         disconnected.close();
 
-        assertThatThrownBy(() -> response.stream().writeTo(disconnected)).isInstanceOf(IOException.class);
+        assertThatThrownBy(() -> response.writer().writeTo(disconnected)).isInstanceOf(IOException.class);
 
         assertThat(ended).succeedsWithin(Duration.ofSeconds(30));
     }
 
     @Test
     void shouldNotEndAFailedResponseAsIfItWereComplete() {
-        ApiResponse response = forward(ApiResponse.streamedJson(out -> {
+        ApiResponse response = forward(ApiResponse.chunkedJson(out -> {
             out.write(new byte[2 * PART]);
             throw new IllegalStateException("expected by the test");
         }));

@@ -31,7 +31,7 @@ public final class JournalLoader {
 
     private static final Logger LOG = LoggerFactory.getLogger(JournalLoader.class);
 
-    /** Record space for routing keys, queue ids and history, in addition to the message body and header. */
+    /** Record space for routing keys, queue ids and dead-letter events, in addition to the message body and header. */
     private static final int MAX_RECORD_OVERHEAD_BYTES = 4 << 20;
 
     /** Small, because the first segment is filled with zeros before the broker starts. */

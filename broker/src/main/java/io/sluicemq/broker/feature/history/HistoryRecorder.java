@@ -2,8 +2,6 @@ package io.sluicemq.broker.feature.history;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.eventloop.RecordReference;
-import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -15,7 +13,9 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
@@ -99,7 +99,8 @@ public final class HistoryRecorder implements PublishObserver {
 
     /** Gives the message its ID, if a history applies to it. A replayed one keeps its ID, and is not stored again. */
     @Override
-    public void onRouted(Message message, QueueProxy[] targets, String client, boolean byOperator, Supplier<String> whyNowhere) {
+    public void onRouted(Message message, QueueProxy[] targets, String client, boolean byOperator,
+            Supplier<String> whyNowhere) {
         if (byOperator && message.historyId() != null) {
             recordSend(message, HistoryEventKind.REPLAYED, "", client, "", targets);
         } else if (historyFor(message, targets) instanceof HistorySettings history) {
@@ -204,8 +205,8 @@ public final class HistoryRecorder implements PublishObserver {
 
     @Override
     public void onDiscarded(@Nullable HistoryId id, String reason) {
- recordDiscard(id, "", reason);
-}
+        recordDiscard(id, "", reason);
+    }
 
     /** Records that a message does not enter a queue, or any queue if the name is empty. */
     private void recordDiscard(@Nullable HistoryId id, String queue, String reason) {

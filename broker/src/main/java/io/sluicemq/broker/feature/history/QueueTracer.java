@@ -138,7 +138,7 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
     }
 
     @Override
-    public    void onRemoved(QueueEntry entry, RemovalReason reason) {
+    public void onRemoved(QueueEntry entry, RemovalReason reason) {
         if (queue.kind() == QueueKind.HISTORY) {
             discardedUntilMillis = Math.max(discardedUntilMillis, queue.clock().toWall(entry.steadyExpiryMillis()));
         }

@@ -5,10 +5,10 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * One unit of an export. The pieces of the stream split the frames at any byte.
+ * One unit of an export. The pieces of the export split the frames at any byte.
  *
  * <pre>
- *  stream  = header { listed } { body | uses | message | block } { state } end
+ *  export  = header { listed } { body | uses | message | block } { state } end
  *  frame   = kind (u8) key (i64) length (i32) payload                little-endian
  *
  *  kind       key                 payload

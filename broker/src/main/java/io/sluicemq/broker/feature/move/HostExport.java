@@ -34,7 +34,7 @@ import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams a frozen virtual host as {@link ExportFrame}s. It holds the host's checkpoint chunks, an
+ * Writes a frozen virtual host as {@link ExportFrame}s. It holds the host's checkpoint chunks, an
  * {@link ExportCursor}, one piece and one read batch. Owned by the host's home loop, but callable from any thread.
  */
 public final class HostExport implements VirtualHostStore.Export {

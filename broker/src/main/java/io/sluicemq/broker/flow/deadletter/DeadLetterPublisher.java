@@ -16,8 +16,8 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.RecordReference;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.BlockedRequest;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
@@ -38,7 +38,7 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Republishes messages, with their death history, through their queue's dead-letter exchange, in the order in which
+ * Republishes messages, with their dead-letter events, through their queue's dead-letter exchange, in the order in which
  * they left the queue.
  *
  * <p>A full target blocks only later dead-lettered messages of the same source queue. A blocked message stays charged

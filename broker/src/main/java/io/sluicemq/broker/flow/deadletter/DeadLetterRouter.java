@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
  * Finds the targets of dead letters, and holds those that must not be dropped while they have none.
  *
  * <p>A message does not re-enter a queue that dead-lettered it, unless a consumer rejected it or exhausted its delivery
- * limit in between. A history supplied by the producer is continued, as republishing applications expect, but is
+ * limit in between. Events supplied by the producer are continued, as republishing applications expect, but are
  * not evidence of a cycle.
  */
 @LoopOwned
@@ -133,7 +133,7 @@ final class DeadLetterRouter {
                         requireNonNull(options.deadLetterExchange(reason)),
                         routingKey == null ? message.routingKey() : routingKey,
                         routingKey == null ? message.extraKeys() : List.of(),
-                        DeadLetterHistory.of(source, context.loop().currentTimeMillis()));
+                        DeadLetterEvents.of(source, context.loop().currentTimeMillis()));
         MessageProperties properties = new MessageProperties(deadLetter);
         if (!route(queue, table, properties)) {
             hold(source, table, "routing exceeds the matching work limit");
@@ -245,7 +245,7 @@ final class DeadLetterRouter {
                 continue;
             }
             if (reason == DeadLetterEvent.Reason.REJECTED
-                    || !DeadLetterHistory.isCycle(target.name(), deadLetter.deaths())) {
+                    || !DeadLetterEvents.isCycle(target.name(), deadLetter.deaths())) {
                 targets.add(each);
             } else if (!atLeastOnce) {
                 context.counters().increment(Counter.DROPPED_IN_CYCLES);

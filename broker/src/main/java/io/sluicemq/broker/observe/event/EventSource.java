@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Passes one loop's events to the history and to the subscribers. Emitting never waits and never calls back. */
+/** Passes one loop's events to the list of recent events and to the subscribers. Emitting never waits and never calls back. */
 @LoopOwned
 public final class EventSource {
 
@@ -35,21 +35,21 @@ public final class EventSource {
     }
 
     private final Loop loop;
-    private final Consumer<BrokerEvent> history;
+    private final Consumer<BrokerEvent> recent;
     /** The events of the producers that are still blocked, by cause and then by connection and producer. */
     private final Map<Object, Map<List<String>, BrokerEvent>> blocked = new HashMap<>(0);
     private @Nullable Subscribers subscribers;
 
-    public EventSource(Loop loop, Consumer<BrokerEvent> history) {
+    public EventSource(Loop loop, Consumer<BrokerEvent> recent) {
         this.loop = loop;
-        this.history = history;
+        this.recent = recent;
     }
 
     public void setSubscribers(Subscribers value) {
         subscribers = value;
     }
 
-    /** Returns whether it is worth building an event that the history omits. */
+    /** Returns whether it is worth building an event that the recent events omit. */
     public boolean isObserved(String virtualHost) {
         return subscribers != null && subscribers.existIn(virtualHost);
     }
@@ -63,8 +63,8 @@ public final class EventSource {
     }
 
     public void emit(BrokerEvent event) {
-        if (event.kind().inHistory()) {
-            history.accept(event);
+        if (event.kind().isKept()) {
+            recent.accept(event);
         }
         if (subscribers != null) {
             subscribers.publish(loop, event);

@@ -1,4 +1,4 @@
-/** The source of the typed events from which the history and the event messages derive. */
+/** The source of the typed events from which the recent events and the event messages derive. */
 @NullMarked
 package io.sluicemq.broker.observe.event;
 

@@ -15,7 +15,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.observe.event.EventSource;
-import io.sluicemq.broker.observe.traffic.TrafficHistory;
+import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.queue.pending.RateMeter;
 import java.util.HashMap;
 import java.util.Map;
@@ -27,7 +27,7 @@ public final class LoopMetrics {
     private final EventSource events;
     private final RecentEventBuffer recentEvents;
     private final BlockingEpisodeBuffer episodes;
-    private final TrafficHistory history;
+    private final TrafficRecorder samples;
     private final ConfirmMetrics confirmMetrics;
     /** The durations of the producer blocks that have ended. */
     private final Histogram blockedNanos = Histogram.ofWaitTimes();
@@ -49,7 +49,7 @@ public final class LoopMetrics {
         this.recentEvents = new RecentEventBuffer(loop);
         this.events = new EventSource(loop, recentEvents::add);
         this.episodes = new BlockingEpisodeBuffer(loop, BlockingEpisodeBuffer.LIMIT_BYTES / loops);
-        this.history = new TrafficHistory(loop, TrafficHistory.LIMIT_BYTES / loops, () -> new int[] {
+        this.samples = new TrafficRecorder(loop, TrafficRecorder.LIMIT_BYTES / loops, () -> new int[] {
             (int) counters.get(Counter.PUBLISHED), (int) counters.get(Counter.DELIVERED),
             (int) counters.removed(RemovalReason.ACKNOWLEDGED), (int) counters.get(Counter.READY_MESSAGES),
             (int) counters.get(Counter.UNSETTLED_MESSAGES), (int) counters.get(Counter.PARKED_MESSAGES)});
@@ -69,8 +69,8 @@ public final class LoopMetrics {
         return episodes;
     }
 
-    public TrafficHistory history() {
-        return history;
+    public TrafficRecorder traffic() {
+        return samples;
     }
 
     public ConfirmMetrics confirmMetrics() {
@@ -99,8 +99,8 @@ public final class LoopMetrics {
 
     /** Returns this loop's share of the counters, including the values that its components keep themselves. */
     public BrokerCounters snapshot() {
-        counters.set(Counter.TRAFFIC_HISTORY_BYTES, history.bytes());
-        counters.set(Counter.BLOCKING_HISTORY_BYTES, episodes.bytes());
+        counters.set(Counter.TRAFFIC_SAMPLE_BYTES, samples.bytes());
+        counters.set(Counter.BLOCKING_EPISODE_BYTES, episodes.bytes());
         counters.set(Counter.EVICTED_EPISODES, episodes.evicted());
         counters.set(Counter.CONFIRMS_OUTSTANDING, confirmMetrics.outstanding());
         counters.set(Counter.CONFIRMS_ACCEPTED, confirmMetrics.completed() - confirmMetrics.rejected());
@@ -118,7 +118,7 @@ public final class LoopMetrics {
     public void removeVirtualHost(String name) {
         recentEvents.removeVirtualHost(name);
         episodes.removeVirtualHost(name);
-        history.removeVirtualHost(name);
+        samples.removeVirtualHost(name);
         unrouted.removeVirtualHost(name);
         unroutedProducers.removeVirtualHost(name);
     }

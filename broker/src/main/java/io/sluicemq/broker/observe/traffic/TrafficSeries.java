@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The history of one queue, virtual host or loop. It needs a ring buffer only while it has changed within the last
+ * The samples of one queue, virtual host or loop. It needs a ring buffer only while it has changed within the last
  * hour; otherwise its latest totals describe the whole hour.
  */
 @LoopOwned

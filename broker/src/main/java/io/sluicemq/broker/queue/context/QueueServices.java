@@ -8,7 +8,7 @@ import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.observe.event.EventSource;
-import io.sluicemq.broker.observe.traffic.TrafficHistory;
+import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -26,13 +26,13 @@ import java.util.function.Consumer;
  * @param frozen whether the virtual host is frozen, so that no timer may change its queues
  */
 public record QueueServices(
-        Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficHistory history,
+        Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficRecorder traffic,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
         Share unackedMemory, Share searchMemory, EventSource events, PerNameCounter topicConsumers,
         BooleanSupplier frozen) {
     /** Returns the services of a queue whose messages are not part of the broker's traffic. */
     public QueueServices uncounted() {
-        return new QueueServices(loop, memory, QueueCounters.NONE, history, limitAudit, skipLog, matching,
+        return new QueueServices(loop, memory, QueueCounters.NONE, traffic, limitAudit, skipLog, matching,
                 topologyMemory, unackedMemory, searchMemory, events, topicConsumers, frozen);
     }
 

@@ -18,7 +18,7 @@ public interface QueueEntryOwner {
 
     String name();
 
-    /** Returns an id that is unique in this process and in the journal's history. */
+    /** Returns an id that is unique in this process and in the lifetime of the journal. */
     long id();
 
     QueueOptions options();

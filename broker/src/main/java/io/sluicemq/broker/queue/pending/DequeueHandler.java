@@ -101,7 +101,7 @@ public final class DequeueHandler {
         removeFromJournal(entry.position(), entry.share(), recorded, completion);
     }
 
-    /** Returns the reason for the dead-letter history, or null if no setting dead-letters such a removal. */
+    /** Returns the reason for the dead-letter events, or null if no setting dead-letters such a removal. */
     public DeadLetterEvent.@Nullable Reason deadLetterReason(QueueEntry entry, RemovalReason reason) {
         return switch (reason) {
             case EXPIRED -> DeadLetterEvent.Reason.EXPIRED;

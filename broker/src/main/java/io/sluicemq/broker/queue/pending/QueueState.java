@@ -293,7 +293,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     public abstract QueueStore store();
 
-    /** Returns the broker's counters for a change of traffic. The call schedules the queue's next history sample. */
+    /** Returns the broker's counters for a change of traffic. The call schedules the queue's next traffic sample. */
     public abstract QueueCounters counters();
 
     /** Emits an event about a message of this queue. The message is null if it is paged out. */

@@ -79,7 +79,7 @@ public final class RateMeter {
         acknowledged = acknowledgedSum;
     }
 
-    /** Returns the columns of a queue's traffic history. */
+    /** Returns the columns of a queue's traffic samples. */
     public int[] totalsWith(int ready, int unacknowledged) {
         return new int[] {(int) in, (int) out, (int) acknowledged, ready, unacknowledged, 0};
     }

@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
  */
 final class DiskShares {
 
-    /** A record can exceed the size of its message by its names and history, and a segment has unreclaimable gaps. */
+    /** A record can exceed the size of its message by its names and dead-letter events, and a segment has unreclaimable gaps. */
     private static final double MAX_OVERHEAD_FACTOR = 4;
     private static final int RESUME_DIVISOR = 16;
     private static final long MAX_RESUME_BYTES = 64L << 20;

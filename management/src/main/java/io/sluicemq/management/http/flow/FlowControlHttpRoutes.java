@@ -241,7 +241,7 @@ public record FlowControlHttpRoutes(
         String kind = call.query("kind");
         int count = call.number("count", 1, 10_000, 200);
         if (kind != null && Stream.of(BrokerEvent.Kind.values()).noneMatch(
-                each -> each.inHistory() && CommonJsonFields.lowerCase(each).equals(kind))) {
+                each -> each.isKept() && CommonJsonFields.lowerCase(each).equals(kind))) {
             throw ApiException.badRequest("unknown event kind '" + kind + "'");
         }
         ArrayNode all = ApiJson.array();

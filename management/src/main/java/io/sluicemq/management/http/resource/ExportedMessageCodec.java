@@ -30,7 +30,7 @@ final class ExportedMessageCodec {
             "queue", "reason", "count", "time_ms", "exchange", "routing_keys", "original_expiration",
             "sender_supplied", "description", "arrival_address");
 
-    private static final int MAX_HISTORY_CHARACTERS = 32 * 1024;
+    private static final int MAX_DEATHS_CHARACTERS = 32 * 1024;
 
     /** Keeps sums of times from overflowing. */
     private static final long MAX_MILLIS = 1L << 60;
@@ -66,8 +66,8 @@ final class ExportedMessageCodec {
         if (!format.isValidHeader(header)) {
             throw ApiException.badRequest("header is not valid in the format " + format.name());
         }
-        // Address limits do not count a message's history, of which a sender supplies at most what its header holds.
-        if (line.json().path("deaths").toString().length() > MAX_HISTORY_CHARACTERS + 8L * header.length) {
+        // Address limits do not count a message's dead-letter events, of which a sender supplies at most what its header holds.
+        if (line.json().path("deaths").toString().length() > MAX_DEATHS_CHARACTERS + 8L * header.length) {
             throw ApiException.badRequest("deaths is too large for this message");
         }
         Message message = new Message(

@@ -125,8 +125,8 @@ public final class MessageHttpRoutes {
                         }
                     });
             return fetched;
-        }, views -> views, null).stream());
-        return ApiResponse.streamedJson(new ApiResponse.ConfirmedBody() {
+        }, views -> views, null).writer());
+        return ApiResponse.chunkedJson(new ApiResponse.ConfirmedBody() {
             @Override
             public void writeTo(OutputStream out) throws IOException {
                 body.writeTo(out);
@@ -182,7 +182,7 @@ public final class MessageHttpRoutes {
             default -> throw ApiException.badRequest("encoding is '" + call.text("encoding")
                     + "': expected auto or base64");
         };
-        return stream(call, messageResponses, ApiResponse.JSON, read, (result, out) -> {
+        return respondChunked(call, messageResponses, ApiResponse.JSON, read, (result, out) -> {
             ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result), items.apply(result), each -> {
                 ObjectNode json = MessageJsonCodec.json(each, base64, truncate(call));
                 return call.part() instanceof ShardPart part ? json.put("shard", part.shard()) : json;
@@ -195,7 +195,7 @@ public final class MessageHttpRoutes {
     }
 
     /** Holds a permit until the response has been written. A later failure aborts the response. */
-    private static <T> ApiResponse stream(
+    private static <T> ApiResponse respondChunked(
             ApiRequest call, Semaphore permits, String contentType, Supplier<CompletableFuture<T>> read,
             ResultWriter<T> writer) {
         call.acquire(permits, "too many concurrent requests for messages");
@@ -206,7 +206,7 @@ public final class MessageHttpRoutes {
             permits.release();
             throw e;
         }
-        return ApiResponse.streamed(contentType, out -> {
+        return ApiResponse.chunked(contentType, out -> {
             try {
                 writer.write(result, out);
             } catch (ApiException e) {
@@ -245,7 +245,7 @@ public final class MessageHttpRoutes {
     }
 
     private ApiResponse download(ApiRequest call) {
-        return stream(call, downloads, "application/octet-stream", () -> readBody(call, call.path("id"), 0),
+        return respondChunked(call, downloads, "application/octet-stream", () -> readBody(call, call.path("id"), 0),
                 (view, out) -> {
                     DecodedMessage decoded = view.message().format().decode(view.message(), view.bodyBytes(), 0);
                     if (decoded.wholeBody() instanceof DecodedMessage.BodyCopier copier) {
@@ -291,7 +291,7 @@ public final class MessageHttpRoutes {
                 call, new Browse(selection, cursor, 0, 0, ExportedMessageCodec.FIRST_LINE_BYTES, PAGE_DURATION));
         long endNanos = System.nanoTime() + PAGE_DURATION.toNanos();
         Supplier<CompletableFuture<Page>> first = () -> read.apply(Objects.requireNonNullElse(after, ""));
-        return stream(call, messageResponses, "application/jsonl", first, (start, out) -> {
+        return respondChunked(call, messageResponses, "application/jsonl", first, (start, out) -> {
             AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), "exported messages of the queue '"
                     + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
             BooleanSupplier mustEnd = () -> after != null && System.nanoTime() - endNanos > 0;

@@ -105,7 +105,7 @@ public final class ApiRequest {
         return part == null ? own : part.cursor(own);
     }
 
-    /** Gives the next part of a streamed response as much time as a request. */
+    /** Gives the next part of a chunked response as much time as a request. */
     public void restartTimeout() {
         deadlineNanos = System.nanoTime() + timeout.toNanos();
     }

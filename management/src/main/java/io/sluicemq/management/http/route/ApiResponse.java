@@ -16,11 +16,11 @@ import tools.jackson.databind.JsonNode;
  *
  * @param contentType null if there is no body
  * @param headers added to the default headers, replacing any with the same name
- * @param stream if not null, writes the body in place of {@code bytes}; must be called exactly once
+ * @param writer if not null, writes the body in place of {@code bytes}; must be called exactly once
  */
 public record ApiResponse(
         int status, @Nullable String contentType, byte[] bytes, Map<String, String> headers,
-        @Nullable BodyWriter stream) {
+        @Nullable BodyWriter writer) {
 
     /** Encodes a large body as the client reads it. */
     public interface BodyWriter {
@@ -57,12 +57,12 @@ public record ApiResponse(
         this(status, contentType, body, headers, null);
     }
 
-    public static ApiResponse streamedJson(BodyWriter stream) {
-        return streamed(JSON, stream);
+    public static ApiResponse chunkedJson(BodyWriter writer) {
+        return chunked(JSON, writer);
     }
 
-    public static ApiResponse streamed(String contentType, BodyWriter stream) {
-        return new ApiResponse(200, contentType, EMPTY, Map.of(), stream);
+    public static ApiResponse chunked(String contentType, BodyWriter writer) {
+        return new ApiResponse(200, contentType, EMPTY, Map.of(), writer);
     }
 
     public static ApiResponse of(JsonNode json) {
@@ -95,17 +95,17 @@ public record ApiResponse(
     public ApiResponse withHeader(String name, String value) {
         Map<String, String> more = new LinkedHashMap<>(headers);
         more.put(name, value);
-        return new ApiResponse(status, contentType, bytes, Map.copyOf(more), stream);
+        return new ApiResponse(status, contentType, bytes, Map.copyOf(more), writer);
     }
 
-    /** Returns the whole body, consuming {@link #stream} if there is one. */
+    /** Returns the whole body, consuming {@link #writer} if there is one. */
     public byte[] body() {
-        if (stream == null) {
+        if (writer == null) {
             return bytes;
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         try {
-            send(stream, out);
+            send(writer, out);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -65,7 +65,7 @@ public final class ListPaginator<T> {
          * @param row returns null for an item that no longer exists
          */
         public ApiResponse toResponse(Function<T, @Nullable ObjectNode> row, ColumnSelection columns) {
-            return ApiResponse.streamedJson(out -> ApiJson.writeItems(out, size == 0 ? null : envelope(), items,
+            return ApiResponse.chunkedJson(out -> ApiJson.writeItems(out, size == 0 ? null : envelope(), items,
                     each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
         }
 
@@ -101,7 +101,7 @@ public final class ListPaginator<T> {
         Set<String> ids = Set.copyOf(call.texts("ids"));
         if (ids.isEmpty()) {
             Function<T, Comparable<?>> key = sortKey(call);
-            return ApiResponse.streamedJson(out -> ApiJson.writeArray(out, all,
+            return ApiResponse.chunkedJson(out -> ApiJson.writeArray(out, all,
                     each -> ApiJson.array().add(idOf(each)).add(name.apply(each)).add(ApiJson.value(key.apply(each)))));
         }
         return ApiResponse.ofEach(load.apply(all.stream().filter(each -> ids.contains(idOf(each))).toList()),

@@ -62,8 +62,8 @@ final class ListMerger {
         page = selected.items();
         fetchBatch();
         ApiResponse.BodyWriter body =
-                Objects.requireNonNull(selected.toResponse(this::nextRow, ColumnSelection.of(call)).stream());
-        return ApiResponse.streamedJson(out -> {
+                Objects.requireNonNull(selected.toResponse(this::nextRow, ColumnSelection.of(call)).writer());
+        return ApiResponse.chunkedJson(out -> {
             try {
                 body.writeTo(out);
             } catch (ApiException e) {

@@ -80,7 +80,7 @@ final class PartitionReader {
     /** A failure after the first shard aborts the response. */
     private static ApiResponse export(ShardRequests shards, List<String> names) {
         ApiResponse first = shards.send(names.getFirst(), shards.origin());
-        return first.status() != 200 ? first : ApiResponse.streamed("application/jsonl", out -> {
+        return first.status() != 200 ? first : ApiResponse.chunked("application/jsonl", out -> {
             copy(first, out);
             for (String shard : names.subList(1, names.size())) {
                 copy(shards.send(shard, shards.origin()), out);
@@ -92,10 +92,10 @@ final class PartitionReader {
         if (response.status() != 200) {
             throw new IOException(ApiJson.read(response.body()).path("reason").asString());
         }
-        if (response.stream() == null) {
+        if (response.writer() == null) {
             out.write(response.bytes());
         } else {
-            response.stream().writeTo(out);
+            response.writer().writeTo(out);
         }
     }
 }

@@ -408,7 +408,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
                 closeWith(fault);
             }
             case CLOSING_BY_BROKER -> {
-                if (fault.streamLost()) {
+                if (fault.framingLost()) {
                     close();
                 }
             }
@@ -421,7 +421,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         FrameEncoder.connectionClose(
                 out(), version(), fault.code().code(), Amqp091ErrorMapper.replyText(fault),
                 fault.method());
-        if (fault.streamLost() || handshake.user() == null) {
+        if (fault.framingLost() || handshake.user() == null) {
             close();
             return;
         }

@@ -191,7 +191,7 @@ final class Amqp10Connection extends ProtocolConnection {
                         "unexpected frame type " + type + " during SASL");
             }
             handshake.sasl(performatives.readSasl(body, frames.bodyBytes()));
-            // After the SASL outcome, the stream restarts with a protocol header.
+            // After the SASL outcome, the input restarts with a protocol header.
             return canRead() && !handshake.awaitsHeader();
         }
         if (type != Amqp10FrameReader.TYPE_AMQP) {

@@ -405,8 +405,8 @@ final class Amqp10Handshake implements ConnectionHandshake {
 
     @Override
     public void refuse(ErrorCondition error) {
-        boolean streamLost = error.getCondition() == ConnectionError.FRAMING_ERROR;
-        if (!inSasl() && step != Step.HEADER && (headerSent || !streamLost)) {
+        boolean framingLost = error.getCondition() == ConnectionError.FRAMING_ERROR;
+        if (!inSasl() && step != Step.HEADER && (headerSent || !framingLost)) {
             if (!headerSent) {
                 sendHeader();
             }

@@ -203,7 +203,7 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
         if (properties.get(Property.REPLY_TO) instanceof String topic) {
             annotations.put(PortableMessage.JMS_REPLY_TO, new JmsDestination(topic, true, false).kind());
         }
-        header.headers().keySet().removeIf(DeadLetterHeaders::isHistory);
+        header.headers().keySet().removeIf(DeadLetterHeaders::isDeathHeader);
         return new PortableMessage(
                 null, properties, annotations, header.headers(), message.deaths(), new Body.Data(message.body()));
     }

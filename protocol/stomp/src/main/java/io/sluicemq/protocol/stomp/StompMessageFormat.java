@@ -172,7 +172,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
                     new JmsDestination(text, replyTo.isTopic(), replyTo.isRemote()).kind());
         }
         Map<String, @Nullable Object> headers = applicationHeaders(header);
-        headers.keySet().removeIf(DeadLetterHeaders::isHistory);
+        headers.keySet().removeIf(DeadLetterHeaders::isDeathHeader);
         if (headers.get("app-id") instanceof String id) {
             annotations.put(PortableMessage.APP_ID, id);
         }
@@ -190,12 +190,12 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         header.headers().computeIfPresent(USER_ID, (_, _) -> header.headers().get(JmsRules.USER_ID));
         if (!message.deaths().isEmpty()) {
             header.headers().remove("expires"); // a dead letter no longer expires
-            addHistory(header.headers(), message.deaths());
+            addDeaths(header.headers(), message.deaths());
         }
         return new ForeignMessageCache.Converted<>(header, new Body.Data(message.bodyPrefix()));
     }
 
-    private static void addHistory(Map<String, String> headers, List<DeadLetterEvent> deaths) {
+    private static void addDeaths(Map<String, String> headers, List<DeadLetterEvent> deaths) {
         DeadLetterHeaders.write(deaths, (name, value) -> put(headers, name, value));
     }
 
@@ -229,7 +229,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
             boolean topic = source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte kind && kind == 1;
             put(headers, "reply-to", StompDestination.ofReplyTo(address, topic).toString());
         }
-        addHistory(headers, source.deaths());
+        addDeaths(headers, source.deaths());
         // Only an ID of a JMS client is known to be unique, as an acknowledgement requires.
         String id = JmsMessageIds.correlationId(source.get(Property.MESSAGE_ID));
         boolean unique = source.get(Property.MESSAGE_ID) instanceof UUID

@@ -41,7 +41,7 @@ import tools.jackson.databind.node.ArrayNode;
 public final class ListResourcesCommand extends BrokerCommand {
 
     private static final List<String> EVENTS = Stream.of(BrokerEvent.Kind.values())
-            .filter(BrokerEvent.Kind::inHistory)
+            .filter(BrokerEvent.Kind::isKept)
             .map(kind -> kind.name().toLowerCase(Locale.ROOT))
             .toList();
     private static final List<ResourceKind> HAVE_INTERNAL =

@@ -94,7 +94,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
         output.print(response,
                 () -> since == null
                         ? linesByShard(response)
-                        : BlockingHistoryReport.lines(response, ZoneId.systemDefault()));
+                        : BlockingEpisodeReport.lines(response, ZoneId.systemDefault()));
         return 0;
     }
 

@@ -43,7 +43,7 @@ class BlockedProducerReportTest {
                    "reason": "max-size-messages 1", "producers": ["channel 1 of shop"], "causes": ["no consumers"]}]}
                 """);
 
-        assertThat(BlockingHistoryReport.lines(history, ZoneId.of("UTC"))).containsExactly(
+        assertThat(BlockingEpisodeReport.lines(history, ZoneId.of("UTC"))).containsExactly(
                 "1970-01-01 01:00:00  queue q\\u001b in virtual host /: blocked for 900 ms, until 1970-01-01 01:01:00",
                 "  3 blocks; the longest lasted 700 ms from 1970-01-01 01:00:30",
                 "  reason: max-size-messages 1",

@@ -64,7 +64,7 @@ final class Amqp010Converter {
             properties.put(Property.CORRELATION_ID, JmsMessageIds.parse(id));
         }
         boolean sections = Boolean.TRUE.equals(headers.remove(SECTIONS));
-        headers.keySet().removeIf(DeadLetterHeaders::isHistory);
+        headers.keySet().removeIf(DeadLetterHeaders::isDeathHeader);
         Map<String, @Nullable Object> annotations = new LinkedHashMap<>(headers);
         annotations.keySet().removeIf(name -> !name.startsWith("x-"));
         headers.keySet().removeAll(annotations.keySet());

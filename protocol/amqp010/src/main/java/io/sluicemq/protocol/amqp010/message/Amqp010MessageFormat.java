@@ -56,8 +56,8 @@ public final class Amqp010MessageFormat extends JmsMessageFormat<TransferHeader>
 
     @Override
     public List<DeadLetterEvent> senderSuppliedDeaths(Message message) {
-        Object history = TransferHeader.of(message.header()).headers().get(DeadLetterHeaders.X_DEATH);
-        return DeadLetterHeaders.parse(FieldValueConverter.toField(history, 1));
+        Object deaths = TransferHeader.of(message.header()).headers().get(DeadLetterHeaders.X_DEATH);
+        return DeadLetterHeaders.parse(FieldValueConverter.toField(deaths, 1));
     }
 
     @Override

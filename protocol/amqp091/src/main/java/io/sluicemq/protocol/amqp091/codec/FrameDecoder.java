@@ -29,7 +29,7 @@ public final class FrameDecoder {
     private int frameMax = FrameFormat.MIN_FRAME_MAX;
     private WireVersion version = WireVersion.AMQP_0_9_1;
     private boolean paused;
-    private boolean streamLost;
+    private boolean framingLost;
     private int payloadBytes;
     private int methods;
 
@@ -75,7 +75,7 @@ public final class FrameDecoder {
      * @throws ProtocolFaultException if the input is invalid
      */
     public int decode(ByteBuf in, FrameHandler handler) {
-        if (streamLost) {
+        if (framingLost) {
             in.skipBytes(in.readableBytes());
             return FrameFormat.OVERHEAD;
         }
@@ -145,7 +145,7 @@ public final class FrameDecoder {
     }
 
     private ProtocolFaultException framingError(String text) {
-        streamLost = true;
+        framingLost = true;
         return new ProtocolFaultException(new ProtocolFault(ReplyCode.FRAME_ERROR, text, 0, true));
     }
 

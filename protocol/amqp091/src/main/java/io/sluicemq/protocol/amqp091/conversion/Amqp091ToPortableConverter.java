@@ -85,7 +85,7 @@ public final class Amqp091ToPortableConverter {
 
     /** Headers that start with {@code x-} are infrastructure metadata and become annotations. */
     private void mapHeader(String name, @Nullable Object value) {
-        if (DeadLetterHeaders.isHistory(name)) {
+        if (DeadLetterHeaders.isDeathHeader(name)) {
             return;
         }
         if (name.equals("CC") && value instanceof List<?>) {

@@ -29,7 +29,7 @@ public final class PortableToAmqp091Converter {
         this.message = message;
     }
 
-    /** The converted message. The properties do not include the dead-letter history. */
+    /** The converted message. The properties do not include the dead-letter events. */
     public record Content(BasicProperties properties, Body.Data body) {}
 
     /** Converts a message; never fails. A null {@code expiration} omits that property. */
@@ -101,7 +101,7 @@ public final class PortableToAmqp091Converter {
     }
 
     private void setHeader(String name, @Nullable Object value) {
-        if (FieldValueConverter.fitsShortString(name) && !DeadLetterHeaders.isHistory(name)
+        if (FieldValueConverter.fitsShortString(name) && !DeadLetterHeaders.isDeathHeader(name)
                 && !name.equals("BCC")) {
             editor.setHeader(name, FieldValueConverter.toField(value, 1));
         }

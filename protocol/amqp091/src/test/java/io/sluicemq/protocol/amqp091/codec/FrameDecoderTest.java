@@ -346,7 +346,7 @@ class FrameDecoderTest {
                 () -> decoder.decode(Unpooled.wrappedBuffer(bytes), recorder));
         assertThat(e).isNotNull();
         assertThat(e.fault().code()).isEqualTo(ReplyCode.FRAME_ERROR);
-        assertThat(e.fault().streamLost()).isTrue();
+        assertThat(e.fault().framingLost()).isTrue();
     }
 
     private void assertFault(byte[] frame, ReplyCode code, int classId, int methodId) {

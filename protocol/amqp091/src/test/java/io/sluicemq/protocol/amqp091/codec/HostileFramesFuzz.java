@@ -104,7 +104,7 @@ public final class HostileFramesFuzz {
                     ProtocolFault fault = e.fault();
                     check(fault.hard(), "a soft fault");
                     faults.add(fault);
-                    check(fault.streamLost() || in.readableBytes() < before, "no progress");
+                    check(fault.framingLost() || in.readableBytes() < before, "no progress");
                     FrameEncoder.connectionClose(Unpooled.buffer(), WireVersion.AMQP_0_9_1, fault.code().code(),
                             fault.text(), 0);
                 }

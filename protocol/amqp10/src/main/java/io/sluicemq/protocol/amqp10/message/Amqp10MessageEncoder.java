@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
- * message also gains its history in the message-annotations and loses its absolute-expiry-time, which would make the
+ * message also gains its dead-letter events in the message-annotations and loses its absolute-expiry-time, which would make the
  * receiver drop it. Messages from other protocols are converted.
  *
  * <p>The output is a generated {@code prefix} followed by ranges of the stored header and body, which are not copied
@@ -31,7 +31,7 @@ public final class Amqp10MessageEncoder {
     private static final byte[] STREAM_OFFSET = Amqp10MessageParser.ascii(ConsumerSpec.STREAM_OFFSET);
     private static final long MAX_TTL = 0xFFFF_FFFFL;
     private static final byte[] NO_BYTES = {};
-    private static final KeyFilter NOT_HISTORY = (head, key) -> !DeadLetterAnnotations.isHistoryKey(head, key);
+    private static final KeyFilter NOT_DEATHS = (head, key) -> !DeadLetterAnnotations.isDeathKey(head, key);
 
     /** Describes an array with all sections of a converted message except the header section. */
     private record ConvertedLayout(int priority, int bodyFrom, int length) {}
@@ -230,7 +230,7 @@ public final class Amqp10MessageEncoder {
         }
         prefix.section(MessageSectionCode.MESSAGE_ANNOTATIONS);
         int map = prefix.open(Amqp10TypeCode.MAP_32);
-        int kept = annotations < 0 ? 0 : copyEntries(head, annotations, NOT_HISTORY, prefix);
+        int kept = annotations < 0 ? 0 : copyEntries(head, annotations, NOT_DEATHS, prefix);
         prefix.close(map, kept + DeadLetterAnnotations.write(prefix, message.deaths()));
         headFrom = at;
         if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.PROPERTIES) {

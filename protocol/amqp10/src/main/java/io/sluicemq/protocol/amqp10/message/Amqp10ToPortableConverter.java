@@ -53,7 +53,7 @@ final class Amqp10ToPortableConverter {
                 withLists.putIfAbsent(name.substring(PortableToAmqp10Converter.HEADER_PREFIX.length()), value);
             } else if (name.equals(PortableMessage.CC)) {
                 kept.put(name, value instanceof Array array ? array.elements() : value);
-            } else if (!DeadLetterAnnotations.isHistoryKey(name) && !name.equals("x-exchange")
+            } else if (!DeadLetterAnnotations.isDeathKey(name) && !name.equals("x-exchange")
                     && !name.equals("x-routing-key")) {
                 kept.put(name, value);
             }

@@ -7,7 +7,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes the dead-letter history as RabbitMQ-compatible message annotations: {@code x-opt-deaths} (an array of maps,
+ * Encodes the dead-letter events as RabbitMQ-compatible message annotations: {@code x-opt-deaths} (an array of maps,
  * latest first), {@code x-first-death-*} and {@code x-last-death-*}. Each map contains:
  *
  * <pre>
@@ -37,7 +37,7 @@ final class DeadLetterAnnotations {
             Amqp10MessageParser.ascii("x-last-death-reason"),
             Amqp10MessageParser.ascii("x-last-death-exchange"));
 
-    /** Bounds the cost of a forged history; real histories are shorter. */
+    /** Bounds the cost of a forged list; real ones are shorter. */
     private static final int MAX_ENTRIES = 64;
 
     private static final long MAX_UINT = 0xFFFF_FFFFL;
@@ -45,7 +45,7 @@ final class DeadLetterAnnotations {
 
     private DeadLetterAnnotations() {}
 
-    static boolean isHistoryKey(byte[] bytes, int key) {
+    static boolean isDeathKey(byte[] bytes, int key) {
         if (!Amqp10TypeCode.isSymbol(EncodedValueReader.code(bytes, key))) {
             return false;
         }
@@ -57,7 +57,7 @@ final class DeadLetterAnnotations {
         return false;
     }
 
-    static boolean isHistoryKey(String name) {
+    static boolean isDeathKey(String name) {
         for (byte[] part : NAMES) {
             if (EncodedValueReader.isAscii(part, 0, part.length, name)) {
                 return true;
@@ -68,7 +68,7 @@ final class DeadLetterAnnotations {
 
     // ---- writing
 
-    /** Writes a non-empty history into an open map; returns the number of keys plus values written. */
+    /** Writes a non-empty list of events into an open map; returns the number of keys plus values written. */
     static int write(Amqp10ValueWriter out, List<DeadLetterEvent> deaths) {
         DeadLetterEvent last = deaths.getFirst();
         DeadLetterEvent first = deaths.getLast();
@@ -130,7 +130,7 @@ final class DeadLetterAnnotations {
 
     // ---- reading
 
-    /** Reads a sender-supplied history from the annotations at {@code map} (-1 if absent), skipping invalid entries. */
+    /** Reads the sender's events from the annotations at {@code map} (-1 if absent), skipping invalid entries. */
     static List<DeadLetterEvent> read(byte[] bytes, int map) {
         int array = map < 0 ? -1 : EncodedValueReader.mapValue(bytes, map, DEATHS);
         if (array < 0) {

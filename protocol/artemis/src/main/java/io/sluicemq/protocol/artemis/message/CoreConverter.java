@@ -46,7 +46,7 @@ final class CoreConverter {
 
     static PortableMessage toPortable(Message message, CoreHeader header, Map<Property, Object> properties) {
         Map<String, @Nullable Object> headers = header.properties();
-        headers.keySet().removeIf(name -> INTERNAL.contains(name) || DeadLetterHeaders.isHistory(name));
+        headers.keySet().removeIf(name -> INTERNAL.contains(name) || DeadLetterHeaders.isDeathHeader(name));
         NAMES.values().forEach(headers::remove);
         if (headers.remove(NATIVE_CORRELATION_ID) instanceof String id
                 && id.equals(properties.get(Property.CORRELATION_ID))) {

@@ -17,7 +17,7 @@ import java.util.Locale;
 import java.util.zip.InflaterInputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Decodes the start of a body for an operator, or streams its content. Blocks, so it never runs on an event loop. */
+/** Decodes the start of a body for an operator, or writes its content in parts. Blocks, so it never runs on an event loop. */
 public final class BodyPreview extends BodyOutput {
 
     private static final int WINDOW_BYTES = 32 << 10;

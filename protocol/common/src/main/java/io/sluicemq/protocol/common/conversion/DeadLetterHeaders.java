@@ -11,13 +11,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and writes a message's delivery history as RabbitMQ's headers, with AMQP 0-9-1 field types. */
+/** Reads and writes a message's dead-letter events as RabbitMQ's headers, with AMQP 0-9-1 field types. */
 public final class DeadLetterHeaders {
 
     public static final String X_DEATH = "x-death";
     public static final String DELIVERY_COUNT = "x-delivery-count";
 
-    private static final Set<String> HISTORY = Set.of(
+    private static final Set<String> DEATH_HEADERS = Set.of(
             "x-death",
             "x-first-death-queue",
             "x-first-death-reason",
@@ -27,7 +27,7 @@ public final class DeadLetterHeaders {
             "x-last-death-exchange",
             "x-delivery-count");
 
-    /** Bounds the cost of a forged history; far above any realistic number of queues. */
+    /** Bounds the cost of a forged list; far above any realistic number of queues. */
     private static final int MAX_ENTRIES = 64;
 
     private DeadLetterHeaders() {}
@@ -67,21 +67,21 @@ public final class DeadLetterHeaders {
                 expiration, true);
     }
 
-    /** Emits the headers for a history, newest first; none if it is empty. */
+    /** Emits the headers for a list of events, newest first; none if it is empty. */
     public static void write(List<DeadLetterEvent> deaths, BiConsumer<String, Object> headers) {
         if (deaths.isEmpty()) {
             return;
         }
-        List<Map<String, Object>> history = new ArrayList<>(deaths.size());
+        List<Map<String, Object>> tables = new ArrayList<>(deaths.size());
         DeadLetterEvent first = deaths.getLast();
         for (DeadLetterEvent death : deaths) {
-            history.add(table(death));
+            tables.add(table(death));
             if (death.firstTimeMillis() < first.firstTimeMillis()) {
                 first = death;
             }
         }
         DeadLetterEvent last = deaths.getFirst();
-        headers.accept(X_DEATH, history);
+        headers.accept(X_DEATH, tables);
         headers.accept("x-first-death-exchange", first.exchange());
         headers.accept("x-first-death-queue", first.queue());
         headers.accept("x-first-death-reason", first.reason().label());
@@ -107,8 +107,8 @@ public final class DeadLetterHeaders {
         return table;
     }
 
-    /** Whether the header is part of the delivery history, which is regenerated for each delivery. */
-    public static boolean isHistory(String header) {
-        return HISTORY.contains(header);
+    /** Whether the header is part of the dead-letter events, which are regenerated for each delivery. */
+    public static boolean isDeathHeader(String header) {
+        return DEATH_HEADERS.contains(header);
     }
 }

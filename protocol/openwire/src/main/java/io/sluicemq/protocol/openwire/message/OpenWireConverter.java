@@ -64,7 +64,7 @@ public final class OpenWireConverter {
         }
         OpenWireHeader header = new OpenWireHeader(message.header());
         if (!message.deaths().isEmpty()) {
-            header = header.withProperties(withHistory(header.properties(), message.deaths(), header.expiration()));
+            header = header.withProperties(withDeaths(header.properties(), message.deaths(), header.expiration()));
         }
         return new ForeignMessageCache.Converted<>(header, new Body.Data(message.bodyPrefix()));
     }
@@ -81,7 +81,7 @@ public final class OpenWireConverter {
         return new ForeignMessageCache.Converted<>(content.header().withProperties(properties), content.body());
     }
 
-    private static Map<String, @Nullable Object> withHistory(
+    private static Map<String, @Nullable Object> withDeaths(
             Map<String, @Nullable Object> headers, List<DeadLetterEvent> deaths, long expiration) {
         DeadLetterHeaders.write(deaths, headers::put);
         headers.remove(DeadLetterHeaders.X_DEATH); // a list is not a valid JMS property
@@ -105,7 +105,7 @@ public final class OpenWireConverter {
 
     static PortableMessage toPortable(Message message, OpenWireHeader header, Map<Property, Object> properties) {
         Map<String, @Nullable Object> headers = header.properties();
-        headers.keySet().removeIf(DeadLetterHeaders::isHistory);
+        headers.keySet().removeIf(DeadLetterHeaders::isDeathHeader);
         JmsRules.moveToProperties(HEADERS, headers, properties);
         properties.computeIfPresent(Property.CORRELATION_ID, (_, id) -> JmsMessageIds.parse(id.toString()));
         JmsMessageType type = typeOf(header);
@@ -159,7 +159,7 @@ public final class OpenWireConverter {
                 headers.put(name, text);
             }
         });
-        return withHistory(headers, source.deaths(), JmsRules.epochMillis(source.get(Property.EXPIRY_TIME)));
+        return withDeaths(headers, source.deaths(), JmsRules.epochMillis(source.get(Property.EXPIRY_TIME)));
     }
 
     private static @Nullable JmsDestination replyTo(PortableMessage source) {

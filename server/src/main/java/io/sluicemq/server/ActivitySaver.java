@@ -2,7 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ClusterUnavailableException;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.base.LogEvent;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,13 +15,13 @@ import tools.jackson.databind.json.JsonMapper;
 
 /**
  * Restores the events and blocking episodes of an engine, and saves them as a document while they change. It has its
- * own thread, so a slow or full disk delays only the history. Thread-safe.
+ * own thread, so a slow or full disk delays only the recent activity. Thread-safe.
  */
-final class HistorySaver {
+final class ActivitySaver {
 
     static final String DOCUMENT = "history.json";
 
-    private static final Logger LOG = LoggerFactory.getLogger(HistorySaver.class);
+    private static final Logger LOG = LoggerFactory.getLogger(ActivitySaver.class);
     private static final long MIN_INTERVAL_MILLIS = 2000;
     /** A larger document is saved less often. */
     private static final long BYTES_PER_MILLI = 32;
@@ -37,18 +37,19 @@ final class HistorySaver {
     private long intervalMillis = MIN_INTERVAL_MILLIS;
     private boolean failing;
 
-    HistorySaver(BrokerRuntime runtime, EngineRuntime engine) {
+    ActivitySaver(BrokerRuntime runtime, EngineRuntime engine) {
         this.runtime = runtime;
         this.engine = engine;
     }
 
-    /** A history that cannot be read must not prevent a start. */
+    /** A document that cannot be read must not prevent a start. */
     void start() {
         try {
             if (runtime.settings().documents().read(DOCUMENT) instanceof byte[] content) {
-                HistoryDocument past = JsonMapper.shared().readValue(content, HistoryDocument.class);
-                List<BrokerEvent> events = past.events().stream().map(HistoryDocument.Event::toEvent).toList();
-                engine.await(_ -> engine.operations().restoreHistory(past.blocking(), events), "restoring the history");
+                ActivityDocument past = JsonMapper.shared().readValue(content, ActivityDocument.class);
+                List<BrokerEvent> events = past.events().stream().map(ActivityDocument.Event::toEvent).toList();
+                engine.await(_ -> engine.operations().restoreActivity(past.blocking(), events),
+                        "restoring the recent activity");
             }
         } catch (IOException | RuntimeException e) {
             LogEvent.HISTORY_NOT_STORED.log(LOG, "Cannot restore {}: {}", DOCUMENT, e.toString());
@@ -69,9 +70,10 @@ final class HistorySaver {
 
     private void save() {
         try {
-            BlockingHistory blocking = BrokerRuntime.await(runtime.clusterBlockingHistory(), "reading the history")
-                    .plus(engine.await(_ -> engine.operations().blockingHistory(), "reading the history"));
-            List<BrokerEvent> events = engine.await(_ -> engine.operations().events(), "reading the history");
+            BlockingEpisodes blocking = BrokerRuntime
+                    .await(runtime.clusterBlockingEpisodes(), "reading the recent activity")
+                    .plus(engine.await(_ -> engine.operations().blockingEpisodes(), "reading the recent activity"));
+            List<BrokerEvent> events = engine.await(_ -> engine.operations().events(), "reading the recent activity");
             // Connections come and go all the time, so their events wait for another change or for the shutdown.
             int hash = events.stream()
                     .filter(each -> stopped.getCount() == 0 || (each.kind() != BrokerEvent.Kind.CONNECTION_OPENED
@@ -80,14 +82,14 @@ final class HistorySaver {
                     + blocking.episodes().stream().mapToInt(Object::hashCode).sum();
             if (hash != savedHash) {
                 String text = JsonMapper.shared()
-                        .writeValueAsString(HistoryDocument.of(blocking, events, System.currentTimeMillis()));
+                        .writeValueAsString(ActivityDocument.of(blocking, events, System.currentTimeMillis()));
                 intervalMillis = Math.max(MIN_INTERVAL_MILLIS, text.length() / BYTES_PER_MILLI);
                 runtime.settings().documents().put(DOCUMENT, text);
                 savedHash = hash;
                 failing = false;
             }
         } catch (ClusterUnavailableException e) {
-            LOG.debug("The history was not saved because the leader is changing", e);
+            LOG.debug("The recent activity was not saved because the leader is changing", e);
         } catch (RuntimeException e) {
             if (!failing) {
                 LogEvent.HISTORY_NOT_STORED.log(LOG, "Cannot save {}: {}", DOCUMENT, e.toString());

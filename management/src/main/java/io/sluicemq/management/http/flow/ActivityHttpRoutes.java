@@ -7,8 +7,8 @@ import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.api.blocking.BlockingEpisode.Note;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
-import io.sluicemq.api.blocking.BlockingHistory;
-import io.sluicemq.api.blocking.BlockingHistory.Eviction;
+import io.sluicemq.api.blocking.BlockingEpisodes;
+import io.sluicemq.api.blocking.BlockingEpisodes.Eviction;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
@@ -24,14 +24,14 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for the past: message rates, queue depths and blocking episodes. */
-public record HistoryHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
+public record ActivityHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/history", AdminRole.MONITOR,
                         "The last hour of message rates and queue depth in the user's virtual hosts", this::totals),
                 HttpRoute.get("/api/history/{vhost}/{name}", AdminRole.MONITOR, "The last hour of a queue",
-                        call -> traffic(call.await(broker.trafficHistory(call.virtualHost(), call.path("name"))),
+                        call -> traffic(call.await(broker.trafficSamples(call.virtualHost(), call.path("name"))),
                                 false)),
                 HttpRoute
                         .get("/api/why/history", AdminRole.MONITOR, "Blocking episodes with their causes, newest first",
@@ -46,8 +46,8 @@ public record HistoryHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private ApiResponse totals(ApiRequest call) {
         return call.seesWholeBroker()
-                ? traffic(call.await(broker.trafficHistory()), true)
-                : traffic(call.await(broker.trafficHistory(call.visibleVirtualHosts())), false);
+                ? traffic(call.await(broker.trafficSamples()), true)
+                : traffic(call.await(broker.trafficSamples(call.visibleVirtualHosts())), false);
     }
 
     private static ApiResponse traffic(List<TrafficSample> samples, boolean hasBlocked) {
@@ -74,20 +74,20 @@ public record HistoryHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         long from = now - periodMillis(call);
         int count = call.number("count", 1, 10_000, 100);
         ObjectNode json = ApiJson.object().put("now", now).put("from", from);
-        BlockingHistory history = call.await(server.clusterBlockingHistory());
+        BlockingEpisodes recorded = call.await(server.clusterBlockingEpisodes());
         try {
-            history = history.plus(call.await(broker.blockingHistory()));
+            recorded = recorded.plus(call.await(broker.blockingEpisodes()));
         } catch (ClusterUnavailableException e) {
             json.put("cluster", e.getMessage());
         }
-        List<BlockingEpisode> found = history.episodes().stream()
+        List<BlockingEpisode> found = recorded.episodes().stream()
                 .filter(each -> each.ongoing() || each.endMillis() >= from)
                 .filter(each -> isVisible(call, each.subject().virtualHost()) && matches(call, each))
                 .toList();
-        List<Eviction> evictions = history.evictions().stream()
+        List<Eviction> evictions = recorded.evictions().stream()
                 .filter(each -> each.untilMillis() >= from && isVisible(call, each.virtualHost()))
                 .toList();
-        json.put("recorded_since", history.sinceMillis())
+        json.put("recorded_since", recorded.sinceMillis())
                 .put("evicted_until", evictions.stream().map(Eviction::untilMillis).max(Long::compare).orElse(null))
                 .put("omitted", Math.max(0, found.size() - count));
         ArrayNode episodes = json.putArray("episodes");

@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.observe.traffic.TrafficHistory;
+import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** The history of rates and depths, in virtual time. */
-class TrafficHistoryTest {
+class TrafficRecorderTest {
 
     private final TestBroker broker = new TestBroker(2);
     private final BrokerAdmin admin = broker.engine.operations(null);
@@ -26,7 +26,7 @@ class TrafficHistoryTest {
 
     @BeforeEach
     void start() {
-        broker.engine.startTrafficHistory();
+        broker.engine.startTrafficSampling();
         broker.settle();
     }
 
@@ -55,7 +55,7 @@ class TrafficHistoryTest {
     }
 
     private long bytes() {
-        return settled(admin.metrics()).counters().get(Counter.TRAFFIC_HISTORY_BYTES);
+        return settled(admin.metrics()).counters().get(Counter.TRAFFIC_SAMPLE_BYTES);
     }
 
     @Test
@@ -70,10 +70,10 @@ class TrafficHistoryTest {
         intervals(2);
 
         List<String> expected = List.of("0 0 0 0 0", "5 0 0 5 0", "0 0 0 5 0", "0 2 1 3 1", "0 0 0 0 1", "0 0 0 0 1");
-        assertThat(rows(admin.trafficHistory("/", "q"))).isEqualTo(expected);
-        assertThat(rows(admin.trafficHistory(List.of("/")))).isEqualTo(expected);
-        assertThat(rows(admin.trafficHistory())).isEqualTo(expected);
-        assertThat(settled(admin.trafficHistory()).getLast().atMillis()).isEqualTo(client.loop.currentTimeMillis());
+        assertThat(rows(admin.trafficSamples("/", "q"))).isEqualTo(expected);
+        assertThat(rows(admin.trafficSamples(List.of("/")))).isEqualTo(expected);
+        assertThat(rows(admin.trafficSamples())).isEqualTo(expected);
+        assertThat(settled(admin.trafficSamples()).getLast().atMillis()).isEqualTo(client.loop.currentTimeMillis());
     }
 
     @Test
@@ -83,11 +83,11 @@ class TrafficHistoryTest {
         publish(client, "q", 3);
 
         intervals(360);
-        assertThat(rows(admin.trafficHistory("/", "q"))).hasSize(360).startsWith("3 0 0 3 0", "0 0 0 3 0");
+        assertThat(rows(admin.trafficSamples("/", "q"))).hasSize(360).startsWith("3 0 0 3 0", "0 0 0 3 0");
         assertThat(bytes()).isPositive();
 
         intervals(2);
-        assertThat(rows(admin.trafficHistory("/", "q"))).hasSize(360).containsOnly("0 0 0 3 0");
+        assertThat(rows(admin.trafficSamples("/", "q"))).hasSize(360).containsOnly("0 0 0 3 0");
         assertThat(bytes()).isZero();
     }
 
@@ -102,11 +102,11 @@ class TrafficHistoryTest {
         tenant.<Long>asks(reply -> tenant.client.topology().deleteQueue("q", false, false, reply)).result();
         intervals(1);
 
-        assertThat(rows(admin.trafficHistory(List.of("shop")))).containsExactly("2 0 0 2 0", "1 0 0 0 0");
+        assertThat(rows(admin.trafficSamples(List.of("shop")))).containsExactly("2 0 0 2 0", "1 0 0 0 0");
 
         tenant.closes();
         settled(broker.engine.deleteVirtualHost("shop"));
-        assertThat(rows(admin.trafficHistory(List.of("shop")))).containsOnly("0 0 0 0 0");
+        assertThat(rows(admin.trafficSamples(List.of("shop")))).containsOnly("0 0 0 0 0");
     }
 
     @Test
@@ -118,9 +118,9 @@ class TrafficHistoryTest {
         publish(client, "busy", 50);
         intervals(1);
 
-        assertThat(bytes()).isPositive().isLessThanOrEqualTo(TrafficHistory.LIMIT_BYTES);
-        assertThat(rows(admin.trafficHistory(List.of("/")))).containsExactly("1500 0 0 1500 0", "50 0 0 1550 0");
-        assertThat(rows(admin.trafficHistory("/", "busy"))).containsExactly("0 0 0 0 0", "50 0 0 50 0");
-        assertThat(rows(admin.trafficHistory("/", "q1499"))).as("no invented past").containsExactly("0 0 0 1 0");
+        assertThat(bytes()).isPositive().isLessThanOrEqualTo(TrafficRecorder.LIMIT_BYTES);
+        assertThat(rows(admin.trafficSamples(List.of("/")))).containsExactly("1500 0 0 1500 0", "50 0 0 1550 0");
+        assertThat(rows(admin.trafficSamples("/", "busy"))).containsExactly("0 0 0 0 0", "50 0 0 50 0");
+        assertThat(rows(admin.trafficSamples("/", "q1499"))).as("no invented past").containsExactly("0 0 0 1 0");
     }
 }

@@ -10,7 +10,7 @@ import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.api.blocking.BlockingEpisode.Note;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -26,14 +26,14 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** The recording of blocking episodes, in virtual time. */
-class BlockingHistoryTest {
+class BlockingEpisodesTest {
 
     private final TestBroker broker = new TestBroker(2, 2 << 20);
     private final TestClient producer = broker.connect(1);
     private final TestClient consumer = broker.connect(0);
 
     private static List<BlockingEpisode> episodes(TestBroker of) {
-        CompletableFuture<BlockingHistory> history = of.engine.operations(null).blockingHistory();
+        CompletableFuture<BlockingEpisodes> history = of.engine.operations(null).blockingEpisodes();
         of.settle();
         return history.join().episodes().stream().sorted(Comparator.comparing(BlockingEpisode::startMillis)).toList();
     }
@@ -205,9 +205,9 @@ class BlockingHistoryTest {
             assertThat(buffer.bytes()).isBetween(1L, 20_000L);
         }
 
-        BlockingHistory history = loop.call(buffer::snapshot);
+        BlockingEpisodes history = loop.call(buffer::snapshot);
         assertThat(history.episodes()).extracting(BlockingEpisode::subject).contains(incident, otherTenant);
-        assertThat(history.evictions()).extracting(BlockingHistory.Eviction::virtualHost).containsExactly("a");
+        assertThat(history.evictions()).extracting(BlockingEpisodes.Eviction::virtualHost).containsExactly("a");
         assertThat(buffer.evicted() + history.episodes().size()).isEqualTo(482);
     }
 

@@ -10,9 +10,9 @@ import java.util.stream.Stream;
  *
  * @param sinceMillis when recording began, in epoch milliseconds
  */
-public record BlockingHistory(long sinceMillis, List<BlockingEpisode> episodes, List<Eviction> evictions) {
+public record BlockingEpisodes(long sinceMillis, List<BlockingEpisode> episodes, List<Eviction> evictions) {
 
-    public static final BlockingHistory NONE = new BlockingHistory(0, List.of(), List.of());
+    public static final BlockingEpisodes NONE = new BlockingEpisodes(0, List.of(), List.of());
 
     /**
      * Marks that episodes of a virtual host were discarded to stay within the memory limit.
@@ -22,12 +22,12 @@ public record BlockingHistory(long sinceMillis, List<BlockingEpisode> episodes, 
     public record Eviction(String virtualHost, long untilMillis) {}
 
     /**
-     * Combines two histories, from the earlier of their beginnings. A cluster node and the engine that has restored the
-     * node's episodes both have them, and this history's version is kept.
+     * Combines two lists, from the earlier of their beginnings. A cluster node and the engine that has restored the
+     * node's episodes both have them, and this list's version is kept.
      */
-    public BlockingHistory plus(BlockingHistory other) {
-        Set<List<Object>> known = episodes.stream().map(BlockingHistory::identity).collect(Collectors.toSet());
-        return new BlockingHistory(
+    public BlockingEpisodes plus(BlockingEpisodes other) {
+        Set<List<Object>> known = episodes.stream().map(BlockingEpisodes::identity).collect(Collectors.toSet());
+        return new BlockingEpisodes(
                 sinceMillis == 0 ? other.sinceMillis : Math.min(sinceMillis, other.sinceMillis),
                 Stream.concat(
                         episodes.stream(), other.episodes.stream().filter(each -> !known.contains(identity(each))))

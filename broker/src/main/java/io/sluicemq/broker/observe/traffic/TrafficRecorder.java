@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * history, and totals take precedence over queues. Owned by the loop.
  */
 @LoopOwned
-public final class TrafficHistory {
+public final class TrafficRecorder {
 
     /** The memory limit of one broker, which its loops share equally. */
     public static final long LIMIT_BYTES = 8 << 20;
@@ -57,7 +57,7 @@ public final class TrafficHistory {
     private float lightestWeight;
 
     /** @param totals see {@link TrafficSeries#TrafficSeries} */
-    public TrafficHistory(Loop loop, long limitBytes, Supplier<int[]> totals) {
+    public TrafficRecorder(Loop loop, long limitBytes, Supplier<int[]> totals) {
         this.loop = loop;
         this.maxRings = Math.max(1, limitBytes / TrafficSeries.RING_BYTES);
         this.all = new TrafficSeries("", totals);

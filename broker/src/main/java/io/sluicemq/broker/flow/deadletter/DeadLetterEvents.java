@@ -6,12 +6,12 @@ import io.sluicemq.base.PackedStringList;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Extends and inspects the {@code x-death} history. */
-final class DeadLetterHistory {
+/** Extends and inspects the {@code x-death} events. */
+final class DeadLetterEvents {
 
-    private DeadLetterHistory() {}
+    private DeadLetterEvents() {}
 
-    /** Returns the message's history, newest first, including the event that removes it from its queue now. */
+    /** Returns the message's events, newest first, including the event that removes it from its queue now. */
     static List<DeadLetterEvent> of(SourceMessage source, long nowMillis) {
         String queue = source.queue().name();
         Message message = source.message();
@@ -57,7 +57,7 @@ final class DeadLetterHistory {
         return PackedStringList.pack(List.copyOf(keys));
     }
 
-    /** Whether the history, newest first, leads back to {@code queue} without involving a consumer. */
+    /** Whether the events, newest first, lead back to {@code queue} without involving a consumer. */
     static boolean isCycle(String queue, List<DeadLetterEvent> deaths) {
         for (DeadLetterEvent death : deaths) {
             if (death.senderSupplied()) {

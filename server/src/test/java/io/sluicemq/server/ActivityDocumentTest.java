@@ -4,13 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.blocking.BlockingEpisode;
-import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.blocking.BlockingEpisodes;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
 
-class HistoryDocumentTest {
+class ActivityDocumentTest {
 
     private static final long NOW = 100_000_000;
 
@@ -31,12 +31,12 @@ class HistoryDocumentTest {
         events.add(new BrokerEvent(1, BrokerEvent.Kind.ADMIN_ACTION, "noisy", "q", "purged"));
 
         byte[] stored = JsonMapper.shared()
-                .writeValueAsBytes(HistoryDocument.of(new BlockingHistory(1, episodes, List.of()), events, NOW));
+                .writeValueAsBytes(ActivityDocument.of(new BlockingEpisodes(1, episodes, List.of()), events, NOW));
 
-        HistoryDocument read = JsonMapper.shared().readValue(stored, HistoryDocument.class);
-        assertThat(stored.length).isLessThan(2 * HistoryDocument.MAX_PART_BYTES + 200);
+        ActivityDocument read = JsonMapper.shared().readValue(stored, ActivityDocument.class);
+        assertThat(stored.length).isLessThan(2 * ActivityDocument.MAX_PART_BYTES + 200);
         assertThat(read.blocking().episodes()).containsAll(incidents);
-        assertThat(read.blocking().evictions()).extracting(BlockingHistory.Eviction::virtualHost)
+        assertThat(read.blocking().evictions()).extracting(BlockingEpisodes.Eviction::virtualHost)
                 .containsExactly("noisy");
         assertThat(read.events().getFirst().toEvent()).isEqualTo(events.getLast());
         assertThat(read.events().getLast().toEvent()).isEqualTo(events.getFirst());

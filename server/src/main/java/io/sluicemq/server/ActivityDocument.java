@@ -2,8 +2,8 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.blocking.BlockingEpisode;
-import io.sluicemq.api.blocking.BlockingHistory;
-import io.sluicemq.api.blocking.BlockingHistory.Eviction;
+import io.sluicemq.api.blocking.BlockingEpisodes;
+import io.sluicemq.api.blocking.BlockingEpisodes.Eviction;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -13,11 +13,11 @@ import java.util.function.Function;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * The stored part of the history.
+ * The stored part of the recent activity, which is the blocking episodes and the recent events.
  *
  * @param events oldest first
  */
-record HistoryDocument(BlockingHistory blocking, List<Event> events) {
+record ActivityDocument(BlockingEpisodes blocking, List<Event> events) {
 
     /** The limit of the episodes, and also that of the events. */
     static final int MAX_PART_BYTES = 256 << 10;
@@ -36,7 +36,7 @@ record HistoryDocument(BlockingHistory blocking, List<Event> events) {
      *
      * @param events newest first
      */
-    static HistoryDocument of(BlockingHistory blocking, List<BrokerEvent> events, long nowMillis) {
+    static ActivityDocument of(BlockingEpisodes blocking, List<BrokerEvent> events, long nowMillis) {
         Comparator<BlockingEpisode> byWeight = Comparator.comparingDouble(each -> -(each.blockedMillis() + 1.0)
                 / (Math.max(0, nowMillis - each.endMillis()) + AGE_OFFSET_MILLIS));
         List<BlockingEpisode> episodes =
@@ -49,8 +49,8 @@ record HistoryDocument(BlockingHistory blocking, List<Event> events) {
         List<Event> newest = inTurns(events.stream()
                 .map(each -> new Event(each.atMillis(), each.kind(), each.virtualHost(), each.subject(), each.text()))
                 .toList(), each -> List.of(each.virtualHost, each.kind));
-        return new HistoryDocument(
-                new BlockingHistory(blocking.sinceMillis(), episodes.subList(0, kept),
+        return new ActivityDocument(
+                new BlockingEpisodes(blocking.sinceMillis(), episodes.subList(0, kept),
                         evicted.entrySet().stream().map(each -> new Eviction(each.getKey(), each.getValue())).toList()),
                 newest.subList(0, countWithinLimit(newest)).stream()
                         .sorted(Comparator.comparingLong(Event::atMillis)).toList());

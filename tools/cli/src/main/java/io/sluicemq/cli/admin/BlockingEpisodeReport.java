@@ -11,21 +11,21 @@ import java.util.List;
 import java.util.Locale;
 import tools.jackson.databind.JsonNode;
 
-/** Formats the output of {@code sluicemq why --since}: blocking episodes, oldest first, and the gaps in the history. */
-final class BlockingHistoryReport {
+/** Formats the output of {@code sluicemq why --since}: blocking episodes, oldest first, and the gaps in their recording. */
+final class BlockingEpisodeReport {
 
     private final List<String> lines = new ArrayList<>();
     private final DateTimeFormatter format;
 
-    private BlockingHistoryReport(ZoneId zone) {
+    private BlockingEpisodeReport(ZoneId zone) {
         format = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT).withZone(zone);
     }
 
-    /** @param history the response of {@code /api/why/history} */
-    static List<String> lines(JsonNode history, ZoneId zone) {
-        BlockingHistoryReport report = new BlockingHistoryReport(zone);
-        history.path("episodes").valueStream().toList().reversed().forEach(report::episode);
-        report.summary(history, zone);
+    /** @param response the response of {@code /api/why/history} */
+    static List<String> lines(JsonNode response, ZoneId zone) {
+        BlockingEpisodeReport report = new BlockingEpisodeReport(zone);
+        response.path("episodes").valueStream().toList().reversed().forEach(report::episode);
+        report.summary(response, zone);
         return report.lines.stream().map(TerminalEscaper::escape).toList();
     }
 
@@ -66,24 +66,24 @@ final class BlockingHistoryReport {
                 + (episode.has("shard") ? " on shard " + episode.path("shard").asString() : "");
     }
 
-    private void summary(JsonNode history, ZoneId zone) {
-        int count = history.path("episodes").size();
-        boolean restarted = history.path("recorded_since").asLong() > history.path("from").asLong();
+    private void summary(JsonNode response, ZoneId zone) {
+        int count = response.path("episodes").size();
+        boolean restarted = response.path("recorded_since").asLong() > response.path("from").asLong();
         lines.add((count == 0 ? "No blocking episodes" : UnitFormat.count(count, "blocking episode")) + " since "
-                + time(history.path(restarted ? "recorded_since" : "from")) + " (" + zone + ").");
+                + time(response.path(restarted ? "recorded_since" : "from")) + " (" + zone + ").");
         if (restarted) {
             lines.add("The history begins at that time; earlier episodes are only in the log.");
         }
-        if (history.path("omitted").asInt() > 0) {
-            lines.add("Omitted " + UnitFormat.count(history.path("omitted").asInt(), "shorter episode")
+        if (response.path("omitted").asInt() > 0) {
+            lines.add("Omitted " + UnitFormat.count(response.path("omitted").asInt(), "shorter episode")
                     + "; name an address or shorten the period.");
         }
-        if (history.hasNonNull("evicted_until")) {
+        if (response.hasNonNull("evicted_until")) {
             lines.add("The history reached its memory limit; some episodes up to "
-                    + time(history.path("evicted_until")) + " were evicted.");
+                    + time(response.path("evicted_until")) + " were evicted.");
         }
-        if (history.has("cluster")) {
-            lines.add("Only this node's cluster episodes are available: " + history.path("cluster").asString());
+        if (response.has("cluster")) {
+            lines.add("Only this node's cluster episodes are available: " + response.path("cluster").asString());
         }
     }
 }
