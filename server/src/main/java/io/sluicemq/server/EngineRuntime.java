@@ -229,7 +229,7 @@ final class EngineRuntime {
     /** Returns the virtual hosts that a shard recovers without a placement: the first shard keeps all that it had. */
     List<String> unplacedVirtualHosts(ServerConfig config, LocalShard shard) {
         if (!shard.joined()) {
-            return store.recovery().hasUnplacedData() ? config.virtualHosts() : List.of();
+            return store.hasUnplacedData() ? config.virtualHosts() : List.of();
         }
         return Stream.concat(store.virtualHosts().stream(), shard.pending().keySet().stream()).distinct().toList();
     }

@@ -450,7 +450,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
             return host.partition().state().writer().change(declarations,
                     TopologyDeclarations.of(host.name(), List.of()));
         }
-        return host.placement().whileActive(
+        return host.freeze().whileActive(
                 new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters)::apply);
     }
 
@@ -670,6 +670,6 @@ public abstract class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action) {
         VirtualHost host = host(virtualHost);
-        return host.placement().whileActive(() -> host.xa().resolve(xid, action));
+        return host.freeze().whileActive(() -> host.xa().resolve(xid, action));
     }
 }

@@ -39,9 +39,11 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.link.InDoubtQuery;
+import io.sluicemq.broker.feature.move.HostImport;
+import io.sluicemq.broker.feature.move.HostMoves;
+import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.host.HostExtension;
-import io.sluicemq.broker.host.HostPlacement;
 import io.sluicemq.broker.host.MulticastAccountRecovery;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.host.VirtualHostDeletion;
@@ -115,7 +117,7 @@ public final class BrokerEngine implements BridgeBroker {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore();
         this.secret = store.journal().id();
-        this.brokerId = HostPlacement.publicId(secret);
+        this.brokerId = VirtualHost.publicId(secret);
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
         this.config = config;
@@ -142,7 +144,7 @@ public final class BrokerEngine implements BridgeBroker {
         queueIds.add(1 + store.recovery().highestQueueId());
         Map<String, TopologyRecord.HostPlaced> initial = new LinkedHashMap<>();
         config.virtualHosts().forEach(name -> initial.put(name, unplaced(name)));
-        initial.putAll(store.recovery().placements());
+        initial.putAll(store.placements());
         for (TopologyRecord.HostPlaced placed : initial.values()) {
             VirtualHost host = newHost(placed, config);
             loops.forEach(loop -> host.queueHost(loop.index()).open());
@@ -159,8 +161,9 @@ public final class BrokerEngine implements BridgeBroker {
 
     private VirtualHost newHost(TopologyRecord.HostPlaced placed, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
-        VirtualHost host = new VirtualHost(placed, home, contexts, credits, settings, queueIds, queuesByUser);
-        host.extend(Features.extensionsOf(host, sessions[home.loop().index()]));
+        VirtualHost host = new VirtualHost(placed.host(), placed.secret(), home, contexts, credits, settings, queueIds,
+                queuesByUser);
+        host.extend(Features.extensionsOf(host, placed, sessions[home.loop().index()]));
         return host;
     }
 
@@ -224,15 +227,16 @@ public final class BrokerEngine implements BridgeBroker {
             return CompletableFuture.completedFuture(null);
         }
         // A second deletion could outlast the first, and affect a new host with this name.
-        return BatchedLoopQuery.query(homeLoop(), () -> host.placement().deleteOnce(() -> delete(host)))
+        return BatchedLoopQuery.query(homeLoop(), () -> host.deleteOnce(() -> delete(host)))
                 .thenCompose(deleted -> deleted);
     }
 
     private CompletableFuture<Void> delete(VirtualHost host) {
         String name = host.name();
-        return VirtualHostDeletion.run(host, List.of(contexts), this::accessChanged)
+        return VirtualHostDeletion.run(host, List.of(contexts),
+                () -> accessChanged().thenCompose(_ -> HostPlacement.of(host).beginDeletion()))
                 .thenCompose(_ -> removeDuplicateIds(name))
-                .thenCompose(_ -> host.placement().endDeletion())
+                .thenCompose(_ -> HostPlacement.of(host).endDeletion())
                 .thenCompose(_ -> CompletableFuture.allOf(Arrays.stream(contexts)
                         .map(context -> onLoop(context.loop(), () -> context.metrics().removeVirtualHost(name)))
                         .toArray(CompletableFuture<?>[]::new)))
@@ -241,8 +245,28 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** @param worker runs the steps of an import that would delay an event loop */
     public VirtualHostStore virtualHostStore(BackgroundWorker worker) {
-        return new EngineHostStore(
-                this, hosts, contexts, journal, queueIds, checkpoints, worker);
+        return new HostMoves(new HostMoves.Engine() {
+            @Override
+            public HostImport newImport(HostImport.Installer installer) {
+                return new HostImport(contexts[0], journal, queueIds,
+                        Features.newReplayer(settings().addressSettings()), worker, installer);
+            }
+
+            @Override
+            public CompletableFuture<VirtualHost> install(TopologyRecord.HostPlaced placed, JournalReplayer state) {
+                return BrokerEngine.this.install(placed, state);
+            }
+
+            @Override
+            public CompletableFuture<Void> closeRefusedSessions() {
+                return accessChanged();
+            }
+
+            @Override
+            public CompletableFuture<Void> delete(String name) {
+                return deleteVirtualHost(name);
+            }
+        }, hosts, journal, checkpoints, worker);
     }
 
     BrokerConfig settings() {
@@ -266,7 +290,7 @@ public final class BrokerEngine implements BridgeBroker {
             register(host);
             applyQuotas(host);
             duplicateIds.forEach(contexts[0].duplicateIds()::restore);
-        }).thenCompose(_ -> host.placement().update(partial -> partial)).thenCompose(_ -> {
+        }).thenCompose(_ -> HostPlacement.of(host).update(partial -> partial)).thenCompose(_ -> {
             host.start(queues);
             host.xa().restore(state, queues);
             startExtensions(host);
@@ -379,7 +403,7 @@ public final class BrokerEngine implements BridgeBroker {
     public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         contexts[0].loop().execute(() -> afterWaitingWrites(0, () -> {
-            var _ = CompletableFuture.allOf(hosts.values().stream().filter(host -> !host.placement().isFrozen())
+            var _ = CompletableFuture.allOf(hosts.values().stream().filter(host -> !host.freeze().isFrozen())
                     .map(VirtualHost::stopExtensions).toArray(CompletableFuture<?>[]::new))
                     .thenRun(() -> homeLoop().execute(() -> checkpoints.checkpointNow(() -> done.complete(null))));
         }));
@@ -439,11 +463,11 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public String nodeId(String virtualHost) {
-        return HostPlacement.publicId(secretOf(virtualHost)) + ":" + virtualHost;
+        return VirtualHost.publicId(secretOf(virtualHost)) + ":" + virtualHost;
     }
 
     private UUID secretOf(String virtualHost) {
-        return hosts.get(virtualHost) instanceof VirtualHost host ? host.placement().secret() : secret;
+        return hosts.get(virtualHost) instanceof VirtualHost host ? host.secret() : secret;
     }
 
     @Override
@@ -469,7 +493,7 @@ public final class BrokerEngine implements BridgeBroker {
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
         hosts.values().forEach(host -> host.change(loop, _ -> host.extension(BridgeQueueRegistry.class)
-                .retire(queue -> !host.placement().isFrozen() && obsolete.test(host.name(), queue))));
+                .retire(queue -> !host.freeze().isFrozen() && obsolete.test(host.name(), queue))));
     }
 
     @Override

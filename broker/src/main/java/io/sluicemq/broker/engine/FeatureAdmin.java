@@ -29,7 +29,7 @@ final class FeatureAdmin extends EngineAdmin {
     public CompletableFuture<Integer> deleteIdleSessions(String virtualHost, @Nullable String user, Duration idle,
             boolean dryRun) {
         VirtualHost host = host(virtualHost);
-        return host.placement()
+        return host.freeze()
                 .whileActive(() -> host.extension(ClientSessionRegistry.class).endIdle(user, idle, dryRun));
     }
 }

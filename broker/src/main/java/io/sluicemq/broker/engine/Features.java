@@ -3,10 +3,13 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
 import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
+import io.sluicemq.broker.feature.move.HostPlacement;
+import io.sluicemq.broker.feature.move.PlacementReplayer;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.LinkReplayer;
 import io.sluicemq.broker.host.StreamMarkRegistry;
 import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -23,13 +26,15 @@ public final class Features {
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
     static JournalReplayer newReplayer(AddressSettings settings) {
-        return new JournalReplayer(settings, List.of(new SessionReplayer(), new LinkReplayer()));
+        return new JournalReplayer(settings,
+                List.of(new PlacementReplayer(), new SessionReplayer(), new LinkReplayer()));
     }
 
     /** @param sessions those of the host's home loop */
-    static List<HostExtension> extensionsOf(VirtualHost host, SessionRegistry sessions) {
+    static List<HostExtension> extensionsOf(VirtualHost host, HostPlaced placed, SessionRegistry sessions) {
         return List.of(
-                new ClientSessionRegistry(host, sessions),
+                new HostPlacement(host, placed),                new ClientSessionRegistry(host,
+                        sessions),
                 new StreamMarkRegistry(host),
                 new BridgeQueueRegistry(host),
                 host.histories());

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.broker.feature.move.PlacementReplayer;
+import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.CorruptJournalException;
@@ -11,13 +13,15 @@ import io.sluicemq.store.disk.Disk;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Collection;
+import java.util.Map;
 import java.util.UUID;
 
 /**
  * An open journal and the state recovered from it, from which the engine starts. Close it after the engine's final
  * checkpoint and before the loops stop.
  */
-public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) implements AutoCloseable {
+public record RecoveredBrokerState(Journal journal, JournalReplayer recovery, Map<String, HostPlaced> placements)
+        implements AutoCloseable {
 
     /**
      * Opens the journal and replays it from the last checkpoint. Blocks; needs exclusive use of the data directory.
@@ -44,7 +48,8 @@ public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) im
         try {
             Journal journal = Journal.open(disk, options, workers, recovery, newId);
             recovery.chunks().moveTo(journal);
-            return new RecoveredBrokerState(journal, recovery);
+            return new RecoveredBrokerState(journal, recovery,
+                    recovery.extension(PlacementReplayer.class).placements());
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
@@ -56,7 +61,12 @@ public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) im
 
     /** Names of the virtual hosts that must be configured: those with queues or exchanges, but no placement. */
     public Collection<String> virtualHosts() {
-        return recovery.hosts();
+        return recovery.hosts().stream().filter(host -> !placements.containsKey(host)).toList();
+    }
+
+    /** Whether a virtual host has contents but no placement. */
+    public boolean hasUnplacedData() {
+        return !virtualHosts().isEmpty() || (placements.isEmpty() && recovery.hasBeenUsed());
     }
 
     public int queues() {

@@ -73,7 +73,7 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
 
     @Override
     public void applySettings() {
-        if (host.isDeleted() || host.placement().isFrozen()) {
+        if (host.isDeleted() || host.freeze().isFrozen()) {
             return;
         }
         recovered.forEach(each -> recorder().mark(each, HistoryEventKind.RESTARTED));

@@ -55,7 +55,7 @@ public final class LoopQueueHost implements QueueHost {
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
                 context.metrics().events(), host.topicConsumers(),
-                () -> host.placement().isFrozen() && !host.isDeleted());
+                () -> host.freeze().isFrozen() && !host.isDeleted());
         this.deadLetters =
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues()::createOnDemand);
     }

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -69,9 +68,6 @@ public final class TopologyPersistence {
                     records.add(Bound.of(host.name(), binding.toSpec(), writer.budget().userOf(binding)));
                 }
             }
-        }
-        if (!host.placement().copy().equals(VirtualHostCopy.UNPLACED)) {
-            records.add(host.placement().toRecord());
         }
         return records;
     }

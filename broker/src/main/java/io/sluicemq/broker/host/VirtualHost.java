@@ -21,7 +21,6 @@ import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
-import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.AddressRateLimits;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
@@ -41,16 +40,21 @@ import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.settings.config.BrokerConfig;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -64,7 +68,9 @@ public final class VirtualHost implements RoutingView {
 
     private final String name;
     private final String nodeId;
-    private final HostPlacement placement;
+    private final UUID secret;
+    private final HostFreeze freeze = new HostFreeze(this);
+    private @Nullable CompletableFuture<Void> deletion;
     private final ReplyRoutes replyRoutes;
     private final XaBranchRegistry xa;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
@@ -116,14 +122,14 @@ public final class VirtualHost implements RoutingView {
      * @param queuesByUser queue counts by user name, shared by all virtual hosts
      */
     public VirtualHost(
-            TopologyRecord.HostPlaced placed, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits,
+            String name, UUID secret, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits,
             BrokerConfig config,
             ConcurrentCounter queueIds, PerNameCounter queuesByUser) {
         this.queuesByUser = queuesByUser;
-        this.name = placed.host();
+        this.name = name;
         this.holder = Holder.virtualHost(name);
-        this.placement = new HostPlacement(this, contexts, placed);
-        this.nodeId = HostPlacement.publicId(placed.secret()) + ":" + name;
+        this.secret = secret;
+        this.nodeId = publicId(secret) + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         topologyListeners.add(events);
@@ -201,8 +207,47 @@ public final class VirtualHost implements RoutingView {
         return new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name);
     }
 
-    public HostPlacement placement() {
-        return placement;
+    /** Starts the deletion, or returns the one that has started. Call on the broker's first loop. */
+    public CompletableFuture<Void> deleteOnce(Supplier<CompletableFuture<Void>> start) {
+        if (deletion == null) {
+            deletion = start.get();
+        }
+        return deletion;
+    }
+
+    /** A secret is the ID of a journal, which masks its checksums and must not reach clients. They get this hash. */
+    public static String publicId(UUID secret) {
+        UUID hash = UUID.nameUUIDFromBytes(secret.toString().getBytes(StandardCharsets.UTF_8));
+        return HexFormat.of().toHexDigits(hash.getLeastSignificantBits() ^ hash.getMostSignificantBits());
+    }
+
+    /** Returns the ID of the journal in which the virtual host was created. */
+    public UUID secret() {
+        return secret;
+    }
+
+    /** Returns the context of every loop. Do not modify the array. */
+    public LoopContext[] contexts() {
+        return contexts;
+    }
+
+    public HostFreeze freeze() {
+        return freeze;
+    }
+
+    /** Restarts what the queues have suspended while the host was frozen. May be called from any thread. */
+    public void resumeQueues() {
+        for (LoopContext context : contexts) {
+            context.loop().execute(() -> queuesOn(context).forEach(Queue::onUnfrozen));
+        }
+    }
+
+    /** Returns the host's queues, including deleted ones that still have dead letters. Call on that loop. */
+    public List<Queue> queuesOn(LoopContext context) {
+        return context.queuesById().values().stream()
+                .filter(queue -> queue.account().virtualHost().equals(name))
+                .sorted(Comparator.comparingLong(Queue::id))
+                .toList();
     }
 
     /** Returns this virtual host's share of a part of the heap. May be called from any thread. */

@@ -33,14 +33,13 @@ public final class VirtualHostDeletion {
     /**
      * Completes when the removals are durable. May be called from any thread.
      *
-     * @param closeSessions asks the sessions of deleted hosts to close
+     * @param prepare runs once the host is marked deleted, and asks its sessions to close
      */
     public static CompletableFuture<Void> run(
-            VirtualHost host, List<LoopContext> contexts, Supplier<CompletableFuture<Void>> closeSessions) {
+            VirtualHost host, List<LoopContext> contexts, Supplier<CompletableFuture<Void>> prepare) {
         VirtualHostDeletion deletion = new VirtualHostDeletion(host, contexts);
         return deletion.forEach(() -> List.of(host), VirtualHost::markDeleted)
-                .thenCompose(_ -> closeSessions.get())
-                .thenCompose(_ -> host.placement().beginDeletion())
+                .thenCompose(_ -> prepare.get())
                 .thenCompose(_ -> deletion.removeAll());
     }
 
@@ -85,7 +84,8 @@ public final class VirtualHostDeletion {
                 contexts.stream().map(context -> awaitDurable(home, context)).toArray(CompletableFuture<?>[]::new));
     }
 
-    static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
+    /** Completes on {@code home} when the records that the other loop has appended are durable. */
+    public static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         home.execute(() -> home.send(context.loop(), () -> context.whenDurable(() -> {
             if (context.journal().state().isFinal()) {

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.DuplicateId;
-import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -31,11 +30,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.agrona.collections.Long2LongHashMap;
@@ -50,8 +47,6 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private static final long MISSING = -1;
 
     private final Map<String, RecoveredVirtualHost> hosts = new LinkedHashMap<>();
-    private final Map<String, TopologyRecord.HostPlaced> placements = new LinkedHashMap<>();
-    private final Set<String> partialAfterCheckpoint = new HashSet<>();
     private final Map<Long, RecoveredQueue> queues = new HashMap<>();
     private final Long2LongHashMap moves = new Long2LongHashMap(MISSING);
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
@@ -69,6 +64,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final List<Long> keptSegments = new ArrayList<>();
     /** The checkpoint's position, or 0 if there is none. */
     private long checkpoint;
+    private boolean afterCheckpoint;
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
     public JournalReplayer(AddressSettings settings, List<RecordReplayer> extensions) {
@@ -84,6 +80,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     @Override
     public void checkpoint(long position, ByteBuffer chunk) {
         checkpoint = position;
+        afterCheckpoint = false;
         decode(position, () -> {
             if (RecoveredMessages.isSection(chunk)) {
                 if (queues.get(RecoveredMessages.queueId(chunk)) instanceof RecoveredQueue queue) {
@@ -101,7 +98,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         }
                         ByteBuffer record = chunk.slice(chunk.position(), length).order(chunk.order());
                         chunk.position(chunk.position() + length);
-                        topology(TopologyRecord.decode(record));
+                        topology(record);
                     }
                 }
                 case CheckpointChunkType.DUPLICATE_IDS -> duplicateIds.restoreAll(chunk);
@@ -132,6 +129,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     @Override
     public void record(long position, int type, ByteBuffer payload) {
+        afterCheckpoint = position >= checkpoint;
         decode(position, () -> {
             switch (type) {
                 case JournalRecordType.MESSAGE -> message(position, payload);
@@ -153,27 +151,15 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
                 case JournalRecordType.XA -> xa(XaRecord.decode(payload));
-                case JournalRecordType.TOPOLOGY -> {
-                    TopologyRecord change = TopologyRecord.decode(payload);
-                    if (!(change instanceof TopologyRecord.HostPlaced placed && staysPartial(position, placed))) {
-                        topology(change);
-                    }
-                }
+                case JournalRecordType.TOPOLOGY -> topology(payload);
                 default -> replayerOf(each -> each.recordType() == type, "record", type).replay(payload, this);
             }
         });
     }
 
-    /** Only the checkpoints that follow an import have its contents. Without one, the copy must not count as complete. */
-    private boolean staysPartial(long position, TopologyRecord.HostPlaced placed) {
-        if (!(placed.copy() instanceof VirtualHostCopy copy)) {
-            partialAfterCheckpoint.remove(placed.host());
-        } else if (copy.state() != VirtualHostCopy.State.PARTIAL) {
-            return partialAfterCheckpoint.contains(placed.host());
-        } else if (position >= checkpoint) {
-            partialAfterCheckpoint.add(placed.host());
-        }
-        return false;
+    /** Whether the record that is being replayed follows the checkpoint, which therefore does not reflect it. */
+    public boolean isAfterCheckpoint() {
+        return afterCheckpoint;
     }
 
     @Override
@@ -348,8 +334,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return hosts.computeIfAbsent(name, each -> new RecoveredVirtualHost());
     }
 
-    private void topology(TopologyRecord record) throws MalformedRecordException {
-        switch (record) {
+    private void topology(ByteBuffer record) throws MalformedRecordException {
+        switch (TopologyRecord.decode(record.slice().order(record.order()))) {
             case TopologyRecord.QueueDeclared declared -> {
                 highestQueueId = Math.max(highestQueueId, declared.id());
                 if (declared.isTombstone()) {
@@ -375,8 +361,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     host(queue.host()).deleted(queue);
                 }
             }
-            case TopologyRecord.HostPlaced placed ->
-                placements.compute(placed.host(), (_, _) -> placed.copy() == null ? null : placed);
+            case TopologyRecord.HostPlaced _ -> replayerOf(each -> each.recordType() == JournalRecordType.TOPOLOGY,
+                    "record", JournalRecordType.TOPOLOGY).replay(record, this);
             case TopologyRecord.QueueImported(long id, long originalId) -> {
                 if (queues.get(id) instanceof RecoveredQueue queue) {
                     host(queue.host()).originalQueueIds().put(id, originalId);
@@ -427,22 +413,17 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return queues.values();
     }
 
+    /** Returns the virtual hosts that have queues or exchanges. */
     public Collection<String> hosts() {
         return hosts.entrySet().stream()
-                .filter(each -> !placements.containsKey(each.getKey()))
                 .filter(each -> !each.getValue().queues().isEmpty() || !each.getValue().exchanges().isEmpty())
                 .map(Map.Entry::getKey).toList();
     }
 
-    /** Returns the latest record of each placed virtual host, by name. */
-    public Map<String, TopologyRecord.HostPlaced> placements() {
-        return placements;
-    }
-
-    /** Whether a virtual host has contents but no placement. */
-    public boolean hasUnplacedData() {
-        return !hosts().isEmpty() || (placements.isEmpty() && (highestQueueId() > 0 || hosts.values().stream()
-                .anyMatch(each -> !each.addresses().isEmpty() || !each.bindings().isEmpty())));
+    /** Whether a queue has ever existed, or a virtual host has an address or a binding. */
+    public boolean hasBeenUsed() {
+        return highestQueueId > 0
+                || hosts.values().stream().anyMatch(each -> !each.addresses().isEmpty() || !each.bindings().isEmpty());
     }
 
     public RecoveredVirtualHost of(String virtualHost) {

@@ -300,8 +300,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             requestClose("vhost '" + host.name() + "' was deleted");
             return null;
         }
-        if (host.placement().isFrozen()) {
-            requestClose(host.placement().refusal().reason());
+        if (host.freeze().isFrozen()) {
+            requestClose(host.freeze().refusal().reason());
             return null;
         }
         if (!authorizer.mayUseVirtualHost()) {
@@ -397,14 +397,14 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Releases the quotas and the client ID last, once consumers are cancelled and owned queues deleted. */
     private void finishClose(Callback<@Nullable Void> callback) {
         if (detached) {
-            host.placement().leave();
+            host.freeze().leave();
             callback.onSuccess(null);
             return;
         }
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
         SessionRegistry.connectionQuota(spec, host).release(1);
-        host.placement().leave();
+        host.freeze().leave();
         releaseClientId(callback);
     }
 

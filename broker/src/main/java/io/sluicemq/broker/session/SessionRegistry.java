@@ -175,14 +175,14 @@ public final class SessionRegistry {
         }
         SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         Callback<@Nullable Void> acquired = Callback.then(() -> openSession(spec, host, budget, callback), error -> {
-            host.placement().leave();
+            host.freeze().leave();
             budget.close();
             userQuota.release(1);
             hostQuota.release(1);
             callback.onFailure(error);
         });
-        host.placement().enter();
-        BrokerError refusal = host.placement().isFrozen() ? host.placement().refusal() : budget.open();
+        host.freeze().enter();
+        BrokerError refusal = host.freeze().isFrozen() ? host.freeze().refusal() : budget.open();
         if (refusal != null) {
             acquired.onFailure(refusal);
         } else if (spec.identity().isEmpty()) {
@@ -199,8 +199,8 @@ public final class SessionRegistry {
     }
 
     /** Opens a session for a client that has disconnected. It holds neither a quota nor its client ID. */
-    public ServerSession openDetached(SessionSpec spec, VirtualHost host) {
-        host.placement().enter();
+    public    ServerSession openDetached(SessionSpec spec, VirtualHost host) {
+        host.freeze().enter();
         SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         ServerSession session = new ServerSession(spec, host, this, budget);
         session.setDetached(true);

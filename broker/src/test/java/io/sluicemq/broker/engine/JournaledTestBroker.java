@@ -154,7 +154,7 @@ final class JournaledTestBroker extends TestBroker {
         return target;
     }
 
-    private <T> T await(CompletableFuture<T> step) {
+    <T> T await(CompletableFuture<T> step) {
         settle();
         if (!step.isDone()) {
             throw new AssertionError("the step has not completed");

@@ -37,12 +37,11 @@ import org.jspecify.annotations.Nullable;
  * Writes a frozen virtual host as {@link ExportFrame}s. It holds the host's checkpoint chunks, an
  * {@link ExportCursor}, one piece and one read batch. Owned by the host's home loop, but callable from any thread.
  */
-public final class HostExport implements VirtualHostStore.Export {
+final class HostExport implements VirtualHostStore.Export {
     /** The heap of a position that a checkpoint chunk lists. */
     private static final int POSITION_BYTES = 16;
 
     private final VirtualHost host;
-    private final LoopContext[] contexts;
     private final LoopContext home;
     /** Compaction may move the records during the export, so their segments must outlive them. */
     private final SegmentPin pin;
@@ -66,13 +65,12 @@ public final class HostExport implements VirtualHostStore.Export {
     private boolean ended;
     private boolean closed;
 
-    public HostExport(VirtualHost host, LoopContext[] contexts, Journal journal) {
+    HostExport(VirtualHost host, Journal journal) {
         this.host = host;
-        this.contexts = contexts;
         this.home = host.home();
         this.pin = journal.pin((_, _) -> true);
         // If the freeze has ended, the snapshot reports that.
-        var _ = host.placement().whenIdle().thenCompose(_ -> host.stopExtensions())
+        var _ = host.freeze().whenIdle().thenCompose(_ -> host.stopExtensions())
                 .whenComplete((_, _) -> takeSnapshot());
     }
 
@@ -81,12 +79,12 @@ public final class HostExport implements VirtualHostStore.Export {
      * It is in all of them after a barrier, so two equal snapshots with a barrier between them are consistent.
      */
     private void takeSnapshot() {
-        var _ = host.placement().whenIdle()
-                .thenCompose(_ -> HostSnapshot.take(host, contexts, false))
+        var _ = host.freeze().whenIdle()
+                .thenCompose(_ -> HostSnapshot.take(host, false))
                 .thenApply(this::requireMemory)
                 .thenCompose(first -> barrier()
-                        .thenCompose(_ -> host.placement().whenIdle())
-                        .thenCompose(_ -> HostSnapshot.take(host, contexts, true))
+                        .thenCompose(_ -> host.freeze().whenIdle())
+                        .thenCompose(_ -> HostSnapshot.take(host, true))
                         .thenCompose(second -> BatchedLoopQuery.query(home.loop(), () -> {
                             onSnapshot(first, second);
                             return second;
@@ -116,7 +114,7 @@ public final class HostExport implements VirtualHostStore.Export {
     }
 
     private CompletableFuture<?> barrier() {
-        return BatchedLoopQuery.concat(contexts, context -> {
+        return BatchedLoopQuery.concat(host.contexts(), context -> {
             CompletableFuture<List<Object>> done = new CompletableFuture<>();
             context.loop()
                     .execute(() -> context.journalBackpressure().afterWaitingWrites(() -> context.afterSlicedTasks(
@@ -138,7 +136,7 @@ public final class HostExport implements VirtualHostStore.Export {
         pin.narrow((start, end) -> ranges.lower(end) instanceof Long range && range + HostSnapshot.RANGE_BYTES > start);
         chunkBytes = second.chunks().stream().mapToLong(ByteBuffer::capacity).sum();
         updateCharge(second);
-        UUID secret = host.placement().secret();
+        UUID secret = host.secret();
         emit(ExportFrame.HEADER, RecordVersion.CURRENT.number(), CheckpointChunks.chunk(4 * Long.BYTES + Integer.BYTES)
                 .putLong(secret.getMostSignificantBits()).putLong(secret.getLeastSignificantBits())
                 .putLong(host.highestQueueId()).putLong(second.unstoredEntries()).putInt(second.listed().size())
@@ -147,7 +145,7 @@ public final class HostExport implements VirtualHostStore.Export {
     }
 
     private void requireOpen() {
-        if (closed || host.placement().copy().state() != VirtualHostCopy.State.FROZEN) {
+        if (closed || HostPlacement.of(host).copy().state() != VirtualHostCopy.State.FROZEN) {
             throw new IllegalStateException("the export of vhost '" + host.name() + "' has ended");
         }
     }

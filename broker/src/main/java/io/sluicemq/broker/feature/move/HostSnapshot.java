@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * One virtual host's part of a checkpoint. The loops add to it in turn, a bounded amount per iteration, so one thread
  * uses it at a time.
  */
-public final class HostSnapshot {
+final class HostSnapshot {
     /** The granularity of {@link #usedRanges}. */
     static final int RANGE_BYTES = 1 << 20;
     private static final int QUEUES_PER_ITERATION = 64;
@@ -85,11 +85,11 @@ public final class HostSnapshot {
     }
 
     /** @param keepsContents false to obtain only the size and a checksum */
-    public static CompletableFuture<HostSnapshot> take(VirtualHost host, LoopContext[] contexts,
+    public static CompletableFuture<HostSnapshot> take(VirtualHost host,
             boolean keepsContents) {
         HostSnapshot snapshot = new HostSnapshot(host, keepsContents);
         CompletableFuture<?> step = BatchedLoopQuery.query(host.home().loop(), snapshot::addTopology);
-        for (LoopContext context : contexts) {
+        for (LoopContext context : host.contexts()) {
             step = step.thenCompose(_ -> snapshot.new QueueCollector(context).start());
         }
         return step.thenApply(_ -> snapshot);
@@ -183,7 +183,7 @@ public final class HostSnapshot {
 
         CompletableFuture<Void> start() {
             context.loop().execute(() -> {
-                remaining.addAll(host.placement().queuesOn(context));
+                remaining.addAll(host.queuesOn(context));
                 run();
             });
             return done;

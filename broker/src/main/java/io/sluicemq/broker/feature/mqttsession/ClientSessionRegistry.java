@@ -231,7 +231,7 @@ public final class ClientSessionRegistry implements HostExtension {
             long remaining =
                     Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos()));
             session.setTimer(loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
-                if (host.placement().isFrozen()) {
+                if (host.freeze().isFrozen()) {
                     session.setTimer(null);
                 } else if (willFirst) {
                     publishWill(session);

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.engine;
+package io.sluicemq.broker.feature.move;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
@@ -7,14 +7,10 @@ import io.sluicemq.api.placement.VirtualHostCopy.State;
 import io.sluicemq.api.placement.VirtualHostSize;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.base.BackgroundWorker;
-import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
-import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.feature.move.HostExport;
-import io.sluicemq.broker.feature.move.HostImport;
-import io.sluicemq.broker.feature.move.HostSnapshot;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.store.Journal;
 import java.io.IOException;
 import java.util.LinkedHashMap;
@@ -23,20 +19,32 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
 /** Checks the state of a copy and runs the steps of each operation on it. Immutable. */
-record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, Journal journal,
-        ConcurrentCounter queueIds, CheckpointCoordinator checkpoints, BackgroundWorker worker)
-        implements VirtualHostStore {
+public record HostMoves(Engine engine, Map<String, VirtualHost> hosts, Journal journal,
+        CheckpointCoordinator checkpoints, BackgroundWorker worker) implements VirtualHostStore {
+
+    /** The steps of a move that affect the whole broker. */
+    public interface Engine {
+        HostImport newImport(HostImport.Installer installer);
+
+        /** Adds a virtual host with the contents of an import. */
+        CompletableFuture<VirtualHost> install(TopologyRecord.HostPlaced placed, JournalReplayer state);
+
+        /** Asks the sessions of frozen virtual hosts to close. */
+        CompletableFuture<Void> closeRefusedSessions();
+
+        CompletableFuture<Void> delete(String name);
+    }
 
     @Override
     public Map<String, VirtualHostCopy> copies() {
         Map<String, VirtualHostCopy> copies = new LinkedHashMap<>();
-        hosts.forEach((name, host) -> copies.put(name, host.placement().durableCopy()));
+        hosts.forEach((name, host) -> copies.put(name, HostPlacement.of(host).durableCopy()));
         return copies;
     }
 
     private VirtualHost complete(String name) {
         VirtualHost host = hosts.get(name);
-        if (host == null || host.isDeleted() || host.placement().copy().state() == State.PARTIAL) {
+        if (host == null || host.isDeleted() || HostPlacement.of(host).copy().state() == State.PARTIAL) {
             throw new IllegalStateException("this broker has no complete copy of vhost '" + name + "'");
         }
         return host;
@@ -48,18 +56,19 @@ record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, Loop
 
     @Override
     public CompletableFuture<Void> activate(String name, long epoch) {
-        return on(name, host -> host.placement().update(_ -> new VirtualHostCopy(State.ACTIVE, epoch, 0)));
+        return on(name, host -> HostPlacement.of(host).update(_ -> new VirtualHostCopy(State.ACTIVE, epoch, 0)));
     }
 
     @Override
     public CompletableFuture<Void> freeze(String name, long move) {
-        return on(name, host -> host.placement().update(now -> new VirtualHostCopy(State.FROZEN, now.epoch(), move))
-                .thenCompose(_ -> engine.accessChanged()));
+        return on(name,
+                host -> HostPlacement.of(host).update(now -> new VirtualHostCopy(State.FROZEN, now.epoch(), move))
+                        .thenCompose(_ -> engine.closeRefusedSessions()));
     }
 
     @Override
     public CompletableFuture<VirtualHostSize> measure(String name) {
-        return on(name, host -> HostSnapshot.take(host, contexts, false)).thenApply(HostSnapshot::size);
+        return on(name, host -> HostSnapshot.take(host, false)).thenApply(HostSnapshot::size);
     }
 
     @Override
@@ -75,7 +84,7 @@ record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, Loop
 
     @Override
     public Export export(String name) {
-        return new HostExport(complete(name), contexts, journal);
+        return new HostExport(complete(name), journal);
     }
 
     @Override
@@ -84,19 +93,18 @@ record EngineHostStore(BrokerEngine engine, Map<String, VirtualHost> hosts, Loop
             throw new IllegalStateException("this broker already has a vhost '" + name + "'");
         }
         VirtualHostCopy partial = new VirtualHostCopy(State.PARTIAL, epoch, move);
-        return new HostImport(contexts[0], journal, queueIds, Features.newReplayer(engine.settings().addressSettings()),
-                worker,
+        return engine.newImport(
                 (secret, state) -> engine.install(new TopologyRecord.HostPlaced(name, partial, secret), state)
                         // Only checkpoints describe the copy, and recovery may have to use the older of two.
                         .thenCompose(host -> host.recountImported()
                                 .thenCompose(_ -> checkpoints.checkpoint())
                                 .thenCompose(_ -> checkpoints.checkpoint())
-                                .thenCompose(_ -> host.placement()
+                                .thenCompose(_ -> HostPlacement.of(host)
                                         .update(_ -> new VirtualHostCopy(State.FROZEN, epoch, move)))));
     }
 
     @Override
     public CompletableFuture<Void> delete(String name) {
-        return engine.deleteVirtualHost(name);
+        return engine.delete(name);
     }
 }
