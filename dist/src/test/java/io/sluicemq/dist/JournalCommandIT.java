@@ -47,10 +47,10 @@ class JournalCommandIT {
         assertThat(verified.out()).endsWith("intact").anyMatch(line -> line.startsWith(FIRST_SEGMENT + ": "));
         assertThat(verified.err()).isEmpty();
 
-        ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1020", "--payload");
+        ScriptRunner.Result dumped = run("journal", "dump", log.toString(), "--from", "0x1058", "--payload");
         assertThat(dumped.exitCode()).isZero();
         assertThat(dumped.out().getFirst()).matches(
-                "4128 type 5, 96 bytes, .*: 01010000000000000001012f04616765640319782d646561642d6c65747465722d726f7574696e672d6b65790b066772617665730d782d6d6573736167652d74746c05e803000016782d646561642d6c65747465722d65786368616e67650b00");
+                "4184 type 5, 102 bytes, .*: 01020000000000000019012f04616765640567756573740316782d646561642d6c65747465722d65786368616e67650b000d782d6d6573736167652d74746c05e803000019782d646561642d6c65747465722d726f7574696e672d6b65790b06677261766573");
         assertThat(dumped.out()).endsWith("intact");
     }
 

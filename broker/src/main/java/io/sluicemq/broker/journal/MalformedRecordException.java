@@ -16,6 +16,11 @@ public final class MalformedRecordException extends IOException {
         super(reason);
     }
 
+    /** For a record that the last unreleased build reads, and replaces in its next checkpoint. */
+    public static MalformedRecordException ofOlderVersion(String contents) {
+        return ofUnreleasedBuild(contents + ", which a clean stop of the last such build converts");
+    }
+
     /** For an intact record that this version would misread. */
     public static MalformedRecordException ofUnreleasedBuild(String contents) {
         return new MalformedRecordException("only unreleased builds support " + contents + ". " + EXPORT_ADVICE);

@@ -276,7 +276,7 @@ public sealed interface TopologyRecord {
         Ownership ownership = switch (flags & OWNERSHIP) {
             case 0 -> {
                 if (!name.startsWith(LOST_AND_FOUND)) {
-                    throw MalformedRecordException.ofUnreleasedBuild("a queue without a recorded owner");
+                    throw MalformedRecordException.ofOlderVersion("a queue without a recorded owner");
                 }
                 yield Ownership.ORDINARY;
             }

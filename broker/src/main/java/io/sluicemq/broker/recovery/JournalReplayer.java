@@ -120,7 +120,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     record(position, type, chunk.slice().order(chunk.order()));
                 }
                 case CheckpointChunkType.RETIRED_ENTRIES ->
-                    throw MalformedRecordException.ofUnreleasedBuild("record version 1");
+                    throw MalformedRecordException.ofOlderVersion("record version 1");
                 default -> replayerOf(each -> each.chunkType() == chunkType, "checkpoint chunk", chunkType)
                         .replay(chunk, this);
             }
