@@ -8,10 +8,19 @@
       <outputFileNameMapping>${artifact.artifactId}-${artifact.baseVersion}${dashClassifier?}.${artifact.extension}</outputFileNameMapping>
       <fileMode>0644</fileMode>
     </dependencySet>
-    <!-- The tools that ToolLoader loads. -->
+    <!-- The tools that ToolLoader loads, and the libraries that only they need. -->
     <dependencySet>
       <scope>provided</scope>
       <useProjectArtifact>false</useProjectArtifact>
+      <includes>
+        <include>io.sluicemq:sluicemq-bench</include>
+        <include>io.sluicemq:sluicemq-importer</include>
+        <include>org.hdrhistogram:HdrHistogram</include>
+        <include>org.apache.qpid:qpid-jms-client</include>
+        <include>org.apache.qpid:proton-j</include>
+        <include>jakarta.jms:jakarta.jms-api</include>
+        <include>io.netty:netty-codec-http</include>
+      </includes>
       <outputDirectory>lib/tools</outputDirectory>
       <outputFileNameMapping>${artifact.artifactId}-${artifact.baseVersion}${dashClassifier?}.${artifact.extension}</outputFileNameMapping>
       <fileMode>0644</fileMode>

@@ -49,7 +49,8 @@ class ArchiveIT {
             assertThat(home.resolve(file)).isNotEmptyFile();
         }
         try (Stream<Path> files = Files.walk(home.resolve("lib")).filter(Files::isRegularFile)) {
-            assertThat(files).allMatch(file -> file.toString().endsWith(".jar")).hasSizeGreaterThan(10);
+            assertThat(files.map(file -> file.getFileName().toString())).allMatch(name -> name.endsWith(".jar"))
+                    .hasSizeGreaterThan(10).doesNotHaveDuplicates();
         }
     }
 

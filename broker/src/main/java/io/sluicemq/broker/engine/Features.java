@@ -1,10 +1,10 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
-import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
-import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
 import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.feature.move.PlacementReplayer;
+import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
+import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.LinkReplayer;
 import io.sluicemq.broker.host.StreamMarkRegistry;
@@ -33,7 +33,7 @@ public final class Features {
     /** @param sessions those of the host's home loop */
     static List<HostExtension> extensionsOf(VirtualHost host, HostPlaced placed, SessionRegistry sessions) {
         return List.of(
-                new HostPlacement(host, placed),                new ClientSessionRegistry(host,
+                new HostPlacement(host, placed), new ClientSessionRegistry(host,
                         sessions),
                 new StreamMarkRegistry(host),
                 new BridgeQueueRegistry(host),

@@ -199,7 +199,7 @@ public final class SessionRegistry {
     }
 
     /** Opens a session for a client that has disconnected. It holds neither a quota nor its client ID. */
-    public    ServerSession openDetached(SessionSpec spec, VirtualHost host) {
+    public ServerSession openDetached(SessionSpec spec, VirtualHost host) {
         host.freeze().enter();
         SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
         ServerSession session = new ServerSession(spec, host, this, budget);
