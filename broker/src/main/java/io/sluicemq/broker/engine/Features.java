@@ -1,5 +1,10 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.broker.queue.QueueStorage;
+import io.sluicemq.broker.feature.stream.StreamStorage;
+import io.sluicemq.broker.feature.mqttsession.SessionQueueStore;
+import io.sluicemq.broker.feature.mqttsession.RetainedStore;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.feature.move.PlacementReplayer;
@@ -26,8 +31,16 @@ public final class Features {
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
     static JournalReplayer newReplayer(AddressSettings settings) {
-        return new JournalReplayer(settings,
-                List.of(new PlacementReplayer(), new SessionReplayer(), new LinkReplayer()));
+        return new JournalReplayer(settings, List.of(new PlacementReplayer(), new SessionReplayer(), new LinkReplayer()), Features::storageOf);
+}
+
+    static QueueStorage storageOf(QueueKind kind) {
+        return switch (kind) {
+            case CLIENT, LINK, DEFERRAL -> QueueStorage.ORDINARY;
+            case STREAM, HISTORY -> new StreamStorage();
+            case SESSION -> SessionQueueStore.STORAGE;
+            case RETAINED -> RetainedStore.STORAGE;
+        };
     }
 
     /** @param sessions those of the host's home loop */

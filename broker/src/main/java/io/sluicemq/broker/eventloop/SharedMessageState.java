@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Counts the queues that hold one message, and lets them page it out to a single record. Used by all their loops. */
-public final class SharedMessageState extends RefCount implements RetainedTopics.Recipients {
+public final class SharedMessageState extends RefCount {
 
     private record PagedRecord(long position, int payloadBytes) {}
 
@@ -25,7 +25,7 @@ public final class SharedMessageState extends RefCount implements RetainedTopics
         this.recipients = targets;
     }
 
-    @Override
+    /** Forgets the queues, because a message that stays for long would keep them on the heap after their deletion. */
     public Stream<String> takeQueueNames() {
         QueueProxy[] targets = recipients;
         recipients = null;

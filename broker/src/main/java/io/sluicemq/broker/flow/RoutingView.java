@@ -44,7 +44,7 @@ public interface RoutingView {
         Set<QueueProxy> known = Set.of(routed);
         return MessageRouter.trace(table(), rules(), message, false).stream()
                 .filter(step -> step.divert() == null).flatMap(step -> step.queues().stream())
-                .filter(each -> each.queue().kind() == QueueKind.SESSION && !known.contains(each))
+                .filter(each -> each.queue().store().followsRetained() && !known.contains(each))
                 .toList();
     }
 }

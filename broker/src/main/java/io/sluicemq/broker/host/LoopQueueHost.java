@@ -9,7 +9,6 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.feature.history.HistoryRecorder;
 import io.sluicemq.broker.feature.history.QueueTracer;
-import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.deadletter.DeadLetterPublisher;
@@ -151,7 +150,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public QueueStorage storageOf(QueueKind kind) {
-        return StreamStorage.of(kind);
+        return host.storageOf(kind);
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
@@ -79,6 +80,7 @@ public final class VirtualHost implements RoutingView {
     private final PerNameCounter queuesByUser;
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private List<HostExtension> extensions = List.of();
+    private Function<QueueKind, QueueStorage> storage = _ -> QueueStorage.ORDINARY;
     private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
     private final TopologyEvents events = new TopologyEvents(this);
     /** The consumers of all subscriptions of each topic. */
@@ -298,9 +300,14 @@ public final class VirtualHost implements RoutingView {
         return replyRoutes;
     }
 
-    /** Sets the extensions. Call once, before the host is used. */
-    public void extend(List<HostExtension> all) {
+    /** Sets the extensions, and the storage of each kind of queue. Call once, before the host is used. */
+    public void extend(List<HostExtension> all, Function<QueueKind, QueueStorage> storageByKind) {
         extensions = all;
+        storage = storageByKind;
+    }
+
+    QueueStorage storageOf(QueueKind kind) {
+        return storage.apply(kind);
     }
 
     public List<HostExtension> extensions() {

@@ -19,11 +19,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps the head of a queue in memory, gives each message to one consumer, and removes it when it is acknowledged. */
 @LoopOwned
-final class OrdinaryStore implements QueueStore {
+public class OrdinaryStore implements QueueStore {
     private final QueueCoordinator queue;
 
-    OrdinaryStore(QueueCoordinator queue) {
-        this.queue = queue;
+    public OrdinaryStore(QueueParts parts) {
+        this.queue = parts.coordinator();
     }
 
     @Override

@@ -337,7 +337,11 @@ public final class Queue {
 
     /** Returns null unless this is the queue of retained messages. May be called on any loop. */
     public @Nullable RetainedTopics retained() {
-        return parts.lastValues() == null ? null : parts.lastValues().retained();
+        return parts.store().retained();
+    }
+
+    public QueueStore store() {
+        return parts.store();
     }
 
     /** Returns the sequence number of the next message of the lowest priority. */

@@ -47,11 +47,6 @@ public final class QueueConsumerOperations {
         windowBytes = bytes;
     }
 
-    /** Selects the topics that a session's queue collects while it has no consumer. */
-    public void setOfflineTopics(Predicate<String> topics) {
-        queue.enqueueHandler().setOfflineTopics(topics);
-    }
-
     /** See {@link QueueStore#checkConsumer}. */
     public @Nullable BrokerError check(ConsumerSpec spec, ConsumerTarget target) {
         return queue.store().checkConsumer(spec, target);
@@ -78,8 +73,6 @@ public final class QueueConsumerOperations {
         }
         queue.store().onConsumerAdded(consumer);
         queue.consumers().add(consumer);
-        queue.enqueueHandler().setAwaitsFirstConsumer(false);
-        setOfflineTopics(_ -> true); // the subscriptions may change from now on
         queue.slowConsumers().onConsumerAdded(consumer);
         count(consumer, 1);
         if (queue.ready().size() > 0) {

@@ -99,12 +99,14 @@ final class QueueCoordinator extends QueueState {
         this.facade = facade;
         this.host = host;
         this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
-        this.lastValues = options().lastValueKey() == null ? null : new LastValueIndex(this, pager, dispatcher);
+        QueueStorage storage = host.storageOf(kind());
+        QueueParts parts = new QueueParts(this);
+        this.lastValues = options().lastValueKey() == null ? null : storage.newLastValueIndex(parts);
         this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
         this.scheduled = enqueueHandler.scheduled();
         this.overflow = enqueueHandler.overflow();
         account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
-        this.store = host.storageOf(kind()).newStore(new QueueParts(this));
+        this.store = storage.newStore(parts);
         host.addObservers(this);
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
+import org.jspecify.annotations.Nullable;
 import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
@@ -30,6 +32,11 @@ public final class QueueParts {
 
     public Dispatcher dispatcher() {
         return queue.dispatcher();
+    }
+
+    /** Returns null unless the queue is a last-value queue. */
+    public @Nullable LastValueIndex lastValues() {
+        return queue.lastValues();
     }
 
     public EnqueueHandler enqueue() {

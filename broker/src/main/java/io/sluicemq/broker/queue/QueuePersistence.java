@@ -51,7 +51,6 @@ public final class QueuePersistence {
     public void restore(RecoveredMessages messages) {
         queue.loop().assertCurrent();
         assert queue.ready().size() == 0 : "a message was enqueued before recovery";
-        queue.enqueueHandler().setAwaitsFirstConsumer(false);
         queue.restoreClock(messages.clockOffsetMillis(queue.loop().currentTimeMillis()));
         queue.journaled().restore(messages);
         queue.dequeue().deadLetterBacklog().restore(messages.deadLetters());

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.pending.QueueStore;
@@ -8,21 +9,18 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 /** How the queues of a kind store, dispatch and recover their messages. The engine chooses one for each kind. */
 public interface QueueStorage {
     /** Gives each message to one consumer, and removes it when that consumer acknowledges it. */
-    QueueStorage ORDINARY = new QueueStorage() {
-        @Override
-        public QueueStore newStore(QueueParts parts) {
-            return new OrdinaryStore(parts.coordinator());
-        }
-
-        @Override
-        public RecoveredMessages newRecovery(QueueSpec spec, QueueOptions options) {
-            return new RecoveredMessages(options);
-        }
-    };
+    QueueStorage ORDINARY = OrdinaryStore::new;
 
     /** Called once, while the queue is being constructed. */
     QueueStore newStore(QueueParts parts);
 
     /** Returns the collector of a queue's messages during the replay of the journal. */
-    RecoveredMessages newRecovery(QueueSpec spec, QueueOptions options);
+    default RecoveredMessages newRecovery(QueueSpec spec, QueueOptions options) {
+        return new RecoveredMessages(options);
+    }
+
+    /** Called for a last-value queue, before {@link #newStore}. Only the state, pager and dispatcher exist by then. */
+    default LastValueIndex newLastValueIndex(QueueParts parts) {
+        return new LastValueIndex(parts.state(), parts.pager(), parts.dispatcher());
+    }
 }

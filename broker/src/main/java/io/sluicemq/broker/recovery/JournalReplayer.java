@@ -1,8 +1,10 @@
 package io.sluicemq.broker.recovery;
 
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.broker.queue.QueueStorage;
+import java.util.function.Function;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
@@ -53,6 +55,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final RecoveredChunks chunks = new RecoveredChunks();
+    private final Function<QueueKind, QueueStorage> storage;
     private List<RecordReplayer> extensions;
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = DuplicateIdStore.forReplay(
@@ -67,7 +70,9 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private boolean afterCheckpoint;
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
-    public JournalReplayer(AddressSettings settings, List<RecordReplayer> extensions) {
+    public JournalReplayer(AddressSettings settings, List<RecordReplayer> extensions,
+            Function<QueueKind, QueueStorage> storage) {
+        this.storage = storage;
         this.extensions = extensions;
         this.settings = settings;
     }
@@ -389,7 +394,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
                     declared.host(), declared.id(), spec, declared.declaredBy(), declared.ownership(),
-                    StreamStorage.of(spec.kind()).newRecovery(spec,
+                    storage.apply(spec.kind()).newRecovery(spec,
                             new QueueSettings(settings, declared.host(), spec, options).options()));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());

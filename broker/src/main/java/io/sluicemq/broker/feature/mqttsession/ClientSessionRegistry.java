@@ -287,14 +287,14 @@ public final class ClientSessionRegistry implements HostExtension {
         if (absentMembers.get(queue) instanceof Set<ClientSession> absent
                 && host.table().queue(queue) instanceof QueueProxy proxy) {
             boolean collects = absent.size() < members.getOrDefault(queue, 0);
-            proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(_ -> collects));
+            proxy.run(loop(), () -> SessionQueueStore.of(proxy).setOfflineTopics(_ -> collects));
         }
     }
 
     private void setOfflineTopics(ClientSession session) {
         setAbsent(session, true);
         if (host.table().queue(session.queue()) instanceof QueueProxy proxy) {
-            proxy.run(loop(), () -> proxy.queue().consumers().setOfflineTopics(session.offlineTopics()));
+            proxy.run(loop(), () -> SessionQueueStore.of(proxy).setOfflineTopics(session.offlineTopics()));
         }
     }
 

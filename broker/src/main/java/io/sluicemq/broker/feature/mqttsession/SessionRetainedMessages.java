@@ -43,7 +43,7 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
             callback.accept(null);
             return;
         }
-        RetainedTopics topics = requireNonNull(store.queue().retained());
+        RetainedTopicIndex topics = ((RetainedStore) store.queue().store()).topics();
         Loop there = store.home().loop();
         QueueProxy subscriber = session.host().table().queue(queue);
         store.run(session.loop(), () -> topics.open(queue, bindingKey, from, cursor -> {
@@ -66,7 +66,7 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
 
     /** @param backlogEnd the first sequence number in the subscription's queue that is newer than the snapshot */
     private record OpenSnapshot(
-            SessionRetainedMessages owner, QueueProxy store, String key, RetainedTopics.Cursor cursor, long backlogEnd)
+            SessionRetainedMessages owner, QueueProxy store, String key, RetainedTopicIndex.TopicCursor cursor, long backlogEnd)
             implements Snapshot {
         @Override
         public boolean hasBacklog() {

@@ -10,10 +10,6 @@ import io.sluicemq.broker.settings.options.QueueOptions;
 
 /** Keeps a queue's messages after their delivery, numbers them, and gives each consumer its own offset. */
 public final class StreamStorage implements QueueStorage {
-    public static QueueStorage of(QueueKind kind) {
-        return kind == QueueKind.STREAM || kind == QueueKind.HISTORY ? new StreamStorage() : ORDINARY;
-    }
-
     @Override
     public QueueStore newStore(QueueParts parts) {
         return new StreamStore(parts);

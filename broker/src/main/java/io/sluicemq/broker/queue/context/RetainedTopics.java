@@ -11,31 +11,12 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The operations of the queue of retained messages. Call on its loop, unless a method states otherwise. */
+/**
+ * What admission control and the disk shares ask of the store of an address's retained messages. No consumer drains
+ * such a store: its messages count against their publishers, and only a later publish releases them. Call on its
+ * queue's loop, unless a method states otherwise.
+ */
 public interface RetainedTopics {
-    /** The queues that share a message. */
-    interface Recipients {
-        /** Forgets the queues, because a retained message would keep them on the heap after their deletion. */
-        Stream<String> takeQueueNames();
-    }
-
-    /** The unread part of a {@link RetainedMessages.Snapshot}. */
-    interface Cursor {
-        /**
-         * Call when the end of the subscriber's backlog is known. The snapshot omits the topics that have changed
-         * meanwhile, because an earlier subscription may deliver their newer messages ahead of it.
-         */
-        void start();
-
-        void read(Callback<RetainedMessages.Batch> callback);
-
-        /** May be called repeatedly. */
-        void close();
-    }
-
-    /** Opens a snapshot for the queue of a subscriber, once the recovered messages are indexed. */
-    void open(String subscriber, String bindingKey, String from, Consumer<Cursor> callback);
-
     /** Returns why a message cannot be retained, or null. May be called on any loop. */
     @Nullable
     BrokerError checkCapacity(Message message);

@@ -32,15 +32,6 @@ public final class EnqueueHandler {
 
     private final QueueState queue;
     private final QueueOptions options;
-    /** A session that has no connection does not collect transient messages (MQTT 5.0 §4.1). */
-    private final boolean ofSession;
-
-    /** Whether the queue is new, and the connection that created it has yet to add its consumer. */
-    private boolean awaitsFirstConsumer = true;
-
-    /** Selects the topics whose persistent messages a session collects while it has no connection. */
-    private Predicate<String> offlineTopics = _ -> true;
-
     private final ScheduledDeliveryHandler scheduled;
     private final OverflowPolicyHandler overflow;
     private final Dispatcher dispatcher;
@@ -61,15 +52,6 @@ public final class EnqueueHandler {
         this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();
-        this.ofSession = queue.kind() == QueueKind.SESSION;
-    }
-
-    public void setAwaitsFirstConsumer(boolean awaitsFirstConsumer) {
-        this.awaitsFirstConsumer = awaitsFirstConsumer;
-    }
-
-    public void setOfflineTopics(Predicate<String> offlineTopics) {
-        this.offlineTopics = offlineTopics;
     }
 
     public ScheduledDeliveryHandler scheduled() {
@@ -86,9 +68,8 @@ public final class EnqueueHandler {
         if (!admit(message, position, share, reserved)) {
             return null;
         }
-        BrokerError rejection = lastValues != null && lastValues.retains()
-                ? lastValues.checkRetained(message)
-                : overflow.rejection(message);
+        BrokerError rejection =
+                queue.store().rejection(message) instanceof BrokerError error ? error : overflow.rejection(message);
         if (rejection != null) {
             queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
             queue.account().recordRejected();
@@ -178,9 +159,7 @@ public final class EnqueueHandler {
             queue.dequeue().releaseRejected(message, position, share, reserved);
             return false;
         }
-        if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
-                || (ofSession && !awaitsFirstConsumer && queue.consumers().isEmpty()
-                        && !(message.durable() && offlineTopics.test(message.arrivalAddress(queue.id()))))) {
+        if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId()) || !queue.store().collects(message)) {
             queue.observers().onDiscarded(message.historyId(), discardReason(true, message.publisherId()));
             queue.dequeue().releaseRejected(message, position, share, true);
             return false;

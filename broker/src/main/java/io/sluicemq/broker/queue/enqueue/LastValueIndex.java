@@ -33,11 +33,11 @@ import org.jspecify.annotations.Nullable;
  * while dispatch is suspended. The entries of messages that have left are swept once they are the majority.
  */
 @LoopOwned
-public final class LastValueIndex {
+public class LastValueIndex {
     private static final int ENTRY_BYTES = 128;
     private static final int BATCH = 256;
 
-    record Value(int level, long sequence, long publishedMillis, long location) {
+    public record Value(int level, long sequence, long publishedMillis, long location) {
         /** Sequence numbers order only the messages of one priority level. */
         boolean isOlderThan(Value other) {
             if (level == other.level) {
@@ -57,59 +57,55 @@ public final class LastValueIndex {
     private final ArrayDeque<Range> unscanned = new ArrayDeque<>(0);
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
     private Map<Object, Value> values;
-    /** Null unless this is the queue of retained messages. */
-    private final @Nullable RetainedTopicIndex retained;
-    /** The searches for retained messages that wait for the scan, or for the end of a back-off. */
-    private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
-
     private final QueuePager pager;
     private boolean scanning;
     private boolean sweepScheduled;
 
     public LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
+        this(queue, pager, dispatcher, new HashMap<>());
+    }
+
+    /** @param values an empty map, which a subclass may read and remove from */
+    protected LastValueIndex(QueueState queue, QueuePager pager, Dispatcher dispatcher, Map<Object, Value> values) {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
-        this.retained = queue.kind() == QueueKind.RETAINED ? new RetainedTopicIndex(queue, pager, this) : null;
-        this.values = retained == null ? new HashMap<>() : retained.values();
-}
-
-    public @Nullable RetainedTopicIndex retained() {
-        return retained;
+        this.values = values;
     }
 
+    /** Returns the size that the index adds to message memory. */
     public long sizeBytes() {
-        return retains() ? 0 : (long) ENTRY_BYTES * values.size();
+        return (long) ENTRY_BYTES * values.size();
     }
 
-    boolean retains() {
-        return retained != null;
+    /** Returns null for a message that replaces no other. */
+    protected @Nullable Object keyOf(Message message) {
+        String header = requireNonNull(queue.options().lastValueKey());
+        return DuplicateId.ofHeader(message.format().selectorValue(message, header));
     }
 
-    private void charge(Object key, int entries, @Nullable String user) {
-        if (retained != null) {
-            retained.onKeysChanged(key, entries, user);
-        } else {
-            queue.memory().adjust((long) entries * ENTRY_BYTES);
-        }
+    protected void onKeyAdded(Object key, Message message) {
+        queue.memory().adjust(ENTRY_BYTES);
     }
 
-    /** Returns why a message must not enter the queue of retained messages, or null. */
-    @Nullable
-    BrokerError checkRetained(Message message) {
-        return message.scope() == AddressScope.RETAINED
-                ? null
-                : new BrokerError.NotAllowed(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost(),
-                        "only an MQTT publish can retain a message");
+    protected void onKeySwept(Object key) {
+        queue.memory().adjust(-ENTRY_BYTES);
     }
 
-    boolean isScanning() {
+    /**
+     * Disposes of the predecessor of a message that has become the value of its key.
+     *
+     * @param appended false if a scan has found the message
+     */
+    protected void onReplaced(Message message, @Nullable Value replaced, boolean appended) {
+        remove(replaced);
+    }
+
+    /** Called when a scan has ended, before dispatch resumes. */
+    protected void onScanned() {}
+
+    protected final boolean isScanning() {
         return scanning || !unscanned.isEmpty();
-    }
-
-    void whenIndexed(Runnable search) {
-        searches.add(search);
-        resume();
     }
 
     /** Indexes the message that was just appended to a level, and removes its predecessor. */
@@ -141,9 +137,6 @@ public final class LastValueIndex {
             scanning = true;
             queue.loop().execute(() -> new ScanBatch().start());
         }
-        while (!searches.isEmpty() && (queue.isRemoved() || (!scanning && pager.mayScan()))) {
-            searches.removeFirst().run();
-        }
     }
 
     public void onLengthChanged() {
@@ -153,19 +146,16 @@ public final class LastValueIndex {
         }
     }
 
-    void sweep() {
+    protected void sweep() {
         sweepScheduled = false;
         for (Iterator<Map.Entry<Object, Value>> entries = values.entrySet().iterator(); entries.hasNext();) {
             Map.Entry<Object, Value> entry = entries.next();
             if (!isReady(entry.getValue())) {
-                charge(entry.getKey(), -1, null);
+                onKeySwept(entry.getKey());
                 entries.remove();
             }
         }
-        values = retains() ? values : new HashMap<>(values); // a hash table never shrinks
-        if (!searches.isEmpty()) {
-            resume(); // the queue may have been deleted
-        }
+        values = values instanceof HashMap ? new HashMap<>(values) : values; // a hash table never shrinks
     }
 
     private boolean isReady(Value value) {
@@ -174,16 +164,14 @@ public final class LastValueIndex {
     }
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
-        String header = requireNonNull(queue.options().lastValueKey());
-        Object key =
-                retains() ? topicOf(message) : DuplicateId.ofHeader(message.format().selectorValue(message, header));
+        Object key = keyOf(message);
         Value value = new Value(level, sequence, message.publishedMillis(), location);
         if (key == null || !isReady(value)) {
             return;
         }
         Value other = values.put(key, value);
         if (other == null) {
-            charge(key, 1, message.retainedBy());
+            onKeyAdded(key, message);
         } else if (other.level == level && other.sequence == sequence) {
             other = null;
         } else if (!newest && isReady(other) && !other.isOlderThan(value)) {
@@ -191,21 +179,10 @@ public final class LastValueIndex {
             remove(value);
             return;
         }
-        if (retained == null || !retained.onReplaced(message, other)) {
-            remove(other);
-        }
-        // During the scan, the message that an empty one removes may not have been found yet.
-        if (retained != null && !(newest && isScanning())) {
-            retained.removeIfDeleted(message.routingKey());
-        }
+        onReplaced(message, other, newest);
     }
 
-    /** A transaction or a dead letter can put other messages into the queue, which no subscriber may receive. */
-    private static @Nullable String topicOf(Message message) {
-        return message.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? message.routingKey() : null;
-    }
-
-    void remove(@Nullable Value value) {
+    protected final void remove(@Nullable Value value) {
         if (value == null || !isReady(value)) {
             return;
         }
@@ -273,9 +250,7 @@ public final class LastValueIndex {
             }
             scanning = false;
             if (unscanned.isEmpty()) {
-                if (retains()) {
-                    queue.journal().requestDiskSample(); // the publishers are known now
-                }
+                onScanned();
                 dispatcher.suspend(false);
                 queue.onReadCompleted();
             } else {

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.StreamView;
@@ -25,6 +26,26 @@ import org.jspecify.annotations.Nullable;
 public interface QueueStore {
 
     // ---- storage
+
+    /** Returns false to discard a message that was routed to the queue, without an error for its producer. */
+    default boolean collects(Message message) {
+        return true;
+    }
+
+    /** Returns why a producer's message must not enter the queue, or null. */
+    default @Nullable BrokerError rejection(Message message) {
+        return null;
+    }
+
+    /** Returns null unless the queue keeps the retained messages of addresses. May be called on any loop. */
+    default @Nullable RetainedTopics retained() {
+        return null;
+    }
+
+    /** Returns whether its consumer also reads the retained messages of its topics. May be called on any loop. */
+    default boolean followsRetained() {
+        return false;
+    }
 
     /** Accepts a message that the account counts. Returns false if it was released for lack of a journal record. */
     boolean add(Message message, long position, int share);

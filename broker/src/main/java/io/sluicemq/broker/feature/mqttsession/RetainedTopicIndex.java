@@ -1,5 +1,10 @@
-package io.sluicemq.broker.queue.enqueue;
+package io.sluicemq.broker.feature.mqttsession;
 
+import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.broker.eventloop.SharedMessageState;
+import java.util.ArrayDeque;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
@@ -13,7 +18,6 @@ import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.queue.context.RetainedTopics;
-import io.sluicemq.broker.queue.enqueue.LastValueIndex.Value;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
@@ -38,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * message that expires cannot stay, so it removes the pinned ones, and their snapshots omit the topic.
  */
 @LoopOwned
-public final class RetainedTopicIndex implements RetainedTopics {
+final class RetainedTopicIndex extends LastValueIndex implements RetainedTopics {
     /** The heap size of a topic or a pin, without the name. */
     private static final int ENTRY_BYTES = 232;
     /** Expired messages count for their publishers until they exceed this fraction of all, which causes a sweep. */
@@ -47,11 +51,12 @@ public final class RetainedTopicIndex implements RetainedTopics {
     /** @param value null if the topic had no message */
     private record Pin(@Nullable Value value, RefCount cursors, Holder holder, int bytes) {}
 
-    private final TreeMap<Object, Value> values = new TreeMap<>();
-
+    private final TreeMap<Object, Value> values;
     private final QueueState queue;
     private final QueuePager pager;
-    private final LastValueIndex index;
+    /** The searches that wait for the scan, or for the end of a back-off. */
+    private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
+
     /** By the subscriber's queue. */
     private final Map<String, TopicFilterMap<Set<TopicCursor>>> cursors = new HashMap<>(0);
     /** The share to which each topic is charged, which is that of the user who published its message. */
@@ -70,14 +75,48 @@ public final class RetainedTopicIndex implements RetainedTopics {
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
             new SnapshotRef<>(io.vavr.collection.HashMap.empty());
 
-    RetainedTopicIndex(QueueState queue, QueuePager pager, LastValueIndex index) {
-        this.queue = queue;
-        this.pager = pager;
-        this.index = index;
+    RetainedTopicIndex(QueueParts parts, TreeMap<Object, Value> values) {
+        super(parts.state(), parts.pager(), parts.dispatcher(), values);
+        this.queue = parts.state();
+        this.pager = parts.pager();
+        this.values = values;
     }
 
-    TreeMap<Object, Value> values() {
-        return values;
+    @Override
+    public long sizeBytes() {
+        return 0;
+    }
+
+    /** A transaction or a dead letter can put other messages into the queue, which no subscriber may receive. */
+    @Override
+    protected @Nullable Object keyOf(Message message) {
+        return message.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? message.routingKey() : null;
+    }
+
+    @Override
+    protected void onScanned() {
+        queue.journal().requestDiskSample(); // the publishers are known now
+    }
+
+    private void whenIndexed(Runnable search) {
+        searches.add(search);
+        resume();
+    }
+
+    @Override
+    public void resume() {
+        super.resume();
+        while (!searches.isEmpty() && (queue.isRemoved() || (!isScanning() && pager.mayScan()))) {
+            searches.removeFirst().run();
+        }
+    }
+
+    @Override
+    protected void sweep() {
+        super.sweep();
+        if (!searches.isEmpty()) {
+            resume(); // the queue may have been deleted
+        }
     }
 
     /** @param user null for pins, and for a message whose record does not name its user */
@@ -120,13 +159,13 @@ public final class RetainedTopicIndex implements RetainedTopics {
 
     @Override
     public boolean isIndexed() {
-        return !index.isScanning();
+        return !isScanning();
     }
 
     @Override
     public Map<Holder, Long> bytesByHolder() {
         if (indexedBytes - indexedBytes / MAX_STALE_DIVISOR > queue.account().usedBytes()) {
-            index.sweep();
+            sweep();
         }
         return Collections.unmodifiableMap(bytesByHolder);
     }
@@ -174,18 +213,31 @@ public final class RetainedTopicIndex implements RetainedTopics {
         return sizes.get().get(topic).map(bytes -> Math.max(0, bytes)).getOrElse(-1);
     }
 
-    void onKeysChanged(Object topic, int entries, @Nullable String user) {
-        if (entries < 0) {
-            chargeMessage(topic, -sizeOf(topic));
-            releaseTopic(topic);
-        } else {
-            chargeTopic(topic, user);
-        }
+    @Override
+    protected void onKeyAdded(Object topic, Message message) {
+        chargeTopic(topic, message.retainedBy());
+    }
+
+    @Override
+    protected void onKeySwept(Object topic) {
+        chargeMessage(topic, -sizeOf(topic));
+        releaseTopic(topic);
         sizes.publish(sizes.get().remove(topic));
     }
 
+    @Override
+    protected void onReplaced(Message message, @Nullable Value replaced, boolean appended) {
+        if (!recordAndPin(message, replaced)) {
+            remove(replaced);
+        }
+        // During the scan, the message that an empty one removes may not have been found yet.
+        if (!(appended && isScanning())) {
+            removeIfDeleted(message.routingKey());
+        }
+    }
+
     /** Records the new message of a topic. Returns whether a snapshot has pinned its predecessor. */
-    boolean onReplaced(Message message, @Nullable Value replaced) {
+    private boolean recordAndPin(Message message, @Nullable Value replaced) {
         String topic = message.routingKey();
         boolean expires = message.ttlMillis() != Message.NO_TTL;
         Holder previousHolder = holderOf(topic);
@@ -198,12 +250,12 @@ public final class RetainedTopicIndex implements RetainedTopics {
         int bytes = message.bodyBytes() == 0 ? 0 : message.sizeBytes();
         sizes.publish(bytes == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, expires ? -bytes : bytes));
         chargeMessage(topic, bytes);
-        Stream<String> queues = message.holders() instanceof Recipients all ? all.takeQueueNames() : Stream.empty();
+        Stream<String> queues = message.holders() instanceof SharedMessageState all ? all.takeQueueNames() : Stream.empty();
         if (cursors.isEmpty()) {
             return false;
         }
         if (expires) {
-            pinsByTopic.getOrDefault(topic, List.of()).forEach(pin -> index.remove(pin.value));
+            pinsByTopic.getOrDefault(topic, List.of()).forEach(pin -> remove(pin.value));
         }
         List<TopicCursor> affected = queues
                 .flatMap(name -> Stream.ofNullable(cursors.get(name)))
@@ -225,11 +277,11 @@ public final class RetainedTopicIndex implements RetainedTopics {
         return !expires;
     }
 
-    void removeIfDeleted(String topic) {
+    private void removeIfDeleted(String topic) {
         if (replacedBytes(topic) < 0 && !pinsByTopic.containsKey(topic)
                 && values.remove(topic) instanceof Value empty) {
             releaseTopic(topic);
-            index.remove(empty);
+            remove(empty);
         }
     }
 
@@ -238,7 +290,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
             chargePins(topic, -1);
             if (pin.cursors.release()) {
                 chargeDisk(pin.holder, -pin.bytes);
-                index.remove(pin.value);
+                remove(pin.value);
                 pinsByTopic.computeIfPresent(topic, (_, all) -> all.remove(pin) && all.isEmpty() ? null : all);
                 removeIfDeleted(topic);
             }
@@ -246,9 +298,9 @@ public final class RetainedTopicIndex implements RetainedTopics {
         pins.clear();
     }
 
-    @Override
-    public void open(String subscriber, String bindingKey, String from, Consumer<Cursor> callback) {
-        index.whenIndexed(() -> {
+    /** Opens a snapshot for the queue of a subscriber, once the recovered messages are indexed. */
+    void open(String subscriber, String bindingKey, String from, Consumer<TopicCursor> callback) {
+        whenIndexed(() -> {
             TopicCursor cursor = new TopicCursor(subscriber, bindingKey, from);
             TopicFilterMap<Set<TopicCursor>> filters = cursors.computeIfAbsent(subscriber, _ -> new TopicFilterMap<>());
             Set<TopicCursor> all = Objects.requireNonNullElseGet(filters.get(bindingKey), () -> new LinkedHashSet<>(2));
@@ -258,7 +310,8 @@ public final class RetainedTopicIndex implements RetainedTopics {
         });
     }
 
-    final class TopicCursor implements Cursor {
+    /** The unread part of a snapshot. */
+    final class TopicCursor {
         final String key;
 
         /** The start of all matching topics. The key "a.#" also matches "a", so it omits the dot. */
@@ -278,8 +331,11 @@ public final class RetainedTopicIndex implements RetainedTopics {
             this.subscriber = subscriber;
         }
 
-        @Override
-        public void start() {
+        /**
+         * Call when the end of the subscriber's backlog is known. The snapshot omits the topics that have changed
+         * meanwhile, because an earlier subscription may deliver their newer messages ahead of it.
+         */
+        void start() {
             inBacklog = Set.copyOf(pins.keySet());
         }
 
@@ -296,8 +352,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
             return pins.get(topic) instanceof Pin pin ? pin.value : latest;
         }
 
-        @Override
-        public void read(Callback<Batch> callback) {
+        void read(Callback<Batch> callback) {
             long cost = prefix.equals(key) ? 0 : RetainedSearch.cost(values.size(), key);
             if (cost <= MessageFilter.INLINE_COST || queue.services().matching().tryCharge(cost)) {
                 search(callback);
@@ -307,7 +362,7 @@ public final class RetainedTopicIndex implements RetainedTopics {
         }
 
         private void search(Callback<Batch> callback) {
-            index.whenIndexed(() -> {
+            whenIndexed(() -> {
                 if (!Callback.rejectIf(failure, callback)) {
                     new RetainedSearch(queue, pager, batch -> onRead(batch, callback)).start(values, this);
                 }
@@ -324,8 +379,8 @@ public final class RetainedTopicIndex implements RetainedTopics {
             callback.onSuccess(batch);
         }
 
-        @Override
-        public void close() {
+        /** May be called repeatedly. */
+        void close() {
             cursors.computeIfPresent(subscriber, (_, filters) -> {
                 if (filters.get(key) instanceof Set<TopicCursor> all && all.remove(this) && all.isEmpty()) {
                     filters.remove(key);

@@ -1,5 +1,6 @@
-package io.sluicemq.broker.queue.enqueue;
+package io.sluicemq.broker.feature.mqttsession;
 
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.RetainedMessages.Batch;
