@@ -1,20 +1,20 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.broker.queue.QueueStorage;
-import io.sluicemq.broker.feature.stream.StreamStorage;
-import io.sluicemq.broker.feature.mqttsession.SessionQueueStore;
-import io.sluicemq.broker.feature.mqttsession.RetainedStore;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.feature.move.PlacementReplayer;
 import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
+import io.sluicemq.broker.feature.mqttsession.RetainedStore;
+import io.sluicemq.broker.feature.mqttsession.SessionQueueStore;
 import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
+import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.LinkReplayer;
 import io.sluicemq.broker.host.StreamMarkRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressSettings;

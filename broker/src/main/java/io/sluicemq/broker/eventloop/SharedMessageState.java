@@ -5,7 +5,6 @@ import io.sluicemq.base.RefCount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MessageRecord;
-import io.sluicemq.broker.queue.context.RetainedTopics;
 import java.util.Arrays;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

@@ -2,7 +2,6 @@ package io.sluicemq.broker.flow;
 
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;

@@ -2,7 +2,6 @@ package io.sluicemq.broker.host;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
@@ -23,6 +22,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.resource.capacity.AddressRateLimits;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;

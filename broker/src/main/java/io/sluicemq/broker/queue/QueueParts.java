@@ -1,14 +1,14 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.broker.queue.enqueue.LastValueIndex;
-import org.jspecify.annotations.Nullable;
 import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import org.jspecify.annotations.Nullable;
 
 /** The parts of a queue on which a {@link QueueStorage} builds its store. */
 public final class QueueParts {

@@ -1,8 +1,8 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.settings.options.QueueOptions;
 

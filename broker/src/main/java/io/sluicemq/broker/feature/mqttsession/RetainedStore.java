@@ -1,19 +1,19 @@
 package io.sluicemq.broker.feature.mqttsession;
 
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.OrdinaryStore;
-import io.sluicemq.broker.queue.QueueStorage;
-import io.sluicemq.broker.queue.pending.QueueStore;
-import io.sluicemq.broker.queue.enqueue.LastValueIndex;
-import io.sluicemq.broker.queue.context.RetainedTopics;
-import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.QueueParts;
-import io.sluicemq.api.message.Message;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.AddressScope;
-import org.jspecify.annotations.Nullable;
-import java.util.TreeMap;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.OrdinaryStore;
+import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueStorage;
+import io.sluicemq.broker.queue.context.RetainedTopics;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
+import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.pending.QueueStore;
 import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** The queue of retained messages: a last-value queue whose index is sorted by topic. */
 @LoopOwned

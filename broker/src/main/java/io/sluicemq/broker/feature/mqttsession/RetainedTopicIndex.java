@@ -1,25 +1,25 @@
 package io.sluicemq.broker.feature.mqttsession;
 
-import io.sluicemq.broker.queue.QueueParts;
-import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.broker.eventloop.SharedMessageState;
-import java.util.ArrayDeque;
-import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.RetainedMessages.Batch;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.queue.QueueParts;
 import io.sluicemq.broker.queue.context.RetainedTopics;
+import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -250,7 +250,8 @@ final class RetainedTopicIndex extends LastValueIndex implements RetainedTopics 
         int bytes = message.bodyBytes() == 0 ? 0 : message.sizeBytes();
         sizes.publish(bytes == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, expires ? -bytes : bytes));
         chargeMessage(topic, bytes);
-        Stream<String> queues = message.holders() instanceof SharedMessageState all ? all.takeQueueNames() : Stream.empty();
+        Stream<String> queues =
+                message.holders() instanceof SharedMessageState all ? all.takeQueueNames() : Stream.empty();
         if (cursors.isEmpty()) {
             return false;
         }

@@ -1,14 +1,14 @@
 package io.sluicemq.broker.feature.mqttsession;
 
-import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.OrdinaryStore;
-import io.sluicemq.broker.queue.QueueStorage;
-import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.QueueParts;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.OrdinaryStore;
+import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.function.Predicate;
 
 /** The queue of a session or a group, which collects no transient messages while it has no consumer (MQTT 5.0 §4.1). */

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.feature.mqttsession;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
@@ -10,7 +8,6 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.HostExtension;
-import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.SessionQueues;
@@ -66,7 +63,8 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
 
     /** @param backlogEnd the first sequence number in the subscription's queue that is newer than the snapshot */
     private record OpenSnapshot(
-            SessionRetainedMessages owner, QueueProxy store, String key, RetainedTopicIndex.TopicCursor cursor, long backlogEnd)
+            SessionRetainedMessages owner, QueueProxy store, String key, RetainedTopicIndex.TopicCursor cursor,
+            long backlogEnd)
             implements Snapshot {
         @Override
         public boolean hasBacklog() {

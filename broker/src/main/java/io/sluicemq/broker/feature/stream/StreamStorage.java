@@ -1,6 +1,5 @@
 package io.sluicemq.broker.feature.stream;
 
-import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.QueueParts;
 import io.sluicemq.broker.queue.QueueStorage;

@@ -1,14 +1,10 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.base.resource.Holder;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -2,13 +2,9 @@ package io.sluicemq.broker.queue.enqueue;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;

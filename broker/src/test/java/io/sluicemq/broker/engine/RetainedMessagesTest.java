@@ -1,0 +1,148 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestResumableClient.atLeastOnce;
+import static io.sluicemq.broker.engine.TestResumableClient.resume;
+import static io.sluicemq.broker.engine.TestResumableClient.toTopic;
+import static io.sluicemq.broker.engine.TestResumableClient.topicsBelow;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.RetainedMessages.Batch;
+import io.sluicemq.api.session.RetainedMessages.Snapshot;
+import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The last message of each topic, and the snapshots in which a new subscription reads them. */
+class RetainedMessagesTest {
+    private JournaledTestBroker broker = JournaledTestBroker.fresh(2);
+    private TestResumableClient client = resume(broker, "c");
+
+    private static Message retained(String topic, String text) {
+        return toTopic(topic, text).scope(AddressScope.RETAINED);
+    }
+
+    private void retain(Message message) {
+        if (!client.retained().exists()) {
+            client.client.<Void>asks(client.retained()::create).result();
+        }
+        client.client.publishesConfirmed(message).result();
+    }
+
+    private void retain(String topic, String text) {
+        retain(retained(topic, text));
+    }
+
+    private Snapshot open(String key) {
+        return client.client.<Snapshot>asks(reply -> client.retained()
+                .openSnapshot(client.state().queueOf(atLeastOnce(key)), key, "", reply::onSuccess)).result();
+    }
+
+    private List<String> read(Snapshot snapshot) {
+        List<String> all = new ArrayList<>();
+        Batch batch;
+        do {
+            batch = client.client.<Batch>asks(snapshot::read).result();
+            batch.messages().forEach(
+                    each -> all.add(each.routingKey() + "=" + new String(each.body(), StandardCharsets.UTF_8)));
+        } while (batch.next() != null);
+        client.client.does(snapshot::close);
+        return all;
+    }
+
+    private int stored() {
+        return broker.queue(ServiceNames.RETAINED_QUEUE).gauges().ready();
+    }
+
+    @Test
+    void shouldHaveNoSnapshotBeforeAMessageIsRetained() {
+        assertThat(open("#")).isNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldKeepTheLastMessageOfEachTopic(boolean restart) {
+        retain("a.2", "old");
+        retain("a.2", "new");
+        retain(TestBroker.message("amq.topic", "a.1", "transient").scope(AddressScope.RETAINED));
+        retain("a.deleted", "x");
+        retain("a.deleted", "");
+        retain("b", "other");
+        if (restart) {
+            broker = broker.crashAndReopen();
+            client = resume(broker, "c");
+        }
+
+        assertThat(read(open("a.#"))).containsExactly("a.1=transient", "a.2=new");
+        assertThat(read(open("*"))).containsExactly("b=other");
+        assertThat(read(open("a"))).isEmpty();
+        assertThat(stored()).isEqualTo(3);
+    }
+
+    @Test
+    void shouldReadManyRecoveredMessagesInBatches() {
+        List<String> expected = new ArrayList<>();
+        for (int i = 100; i < 200; i++) {
+            retain("t." + i, "x".repeat(1000));
+            expected.add("t." + i + "=" + "x".repeat(1000));
+        }
+        broker = broker.stopAndReopen();
+        client = resume(broker, "c");
+
+        assertThat(read(open("t.*"))).isEqualTo(expected);
+    }
+
+    @Test
+    void shouldDeliverEachMessageEitherInTheSnapshotOrInTheQueue() {
+        retain("t.deleted", "old");
+        retain("t.replaced", "old");
+        Snapshot snapshot = open("t.#");
+        TestConsumer live = client.receives(atLeastOnce("t.#"));
+        retain("t.added", "new");
+        retain("t.deleted", "");
+        retain("t.replaced", "new");
+
+        assertThat(read(snapshot)).containsExactly("t.deleted=old", "t.replaced=old");
+
+        assertThat(live.texts()).containsExactly("new", "", "new");
+        assertThat(stored()).isEqualTo(2);
+    }
+
+    @Test
+    void shouldTellTheBacklogFromTheMessagesThatFollowASnapshot() {
+        TestConsumer live = client.receives(atLeastOnce("t"));
+        retain("t", "before");
+        Snapshot snapshot = open("t");
+        retain("t", "after");
+
+        assertThat(snapshot.hasBacklog()).isTrue();
+        assertThat(live.deliveries).map(snapshot::follows).containsExactly(true, false);
+    }
+
+    @Test
+    void shouldOmitAnExpiredMessage() {
+        retain(TestBroker.message("amq.topic", "t", "brief", true, 0, 20).scope(AddressScope.RETAINED));
+        assertThat(read(open("t"))).containsExactly("t=brief");
+
+        broker.advanceMillis(30);
+
+        assertThat(read(open("t"))).isEmpty();
+    }
+
+    @Test
+    void shouldOmitTheTopicsThatTheUserMayNotRead() {
+        retain("own.a", "visible");
+        retain("other.a", "secret");
+        client = new TestResumableClient(broker, 0, UserPrincipal.named("narrow", topicsBelow("own")), "n", true, 0);
+
+        assertThat(read(open("#"))).containsExactly("own.a=visible");
+        assertThat(read(open("other.#"))).isEmpty();
+    }
+}
