@@ -47,8 +47,7 @@ final class AbsentPeerMonitor {
     }
 
     private void watch(Link link) {
-        if (!connections.containsKey(link) && !BridgeEntry.isConfigured(link.key)
-                && !BridgeEntry.isShardKey(link.key)) {
+        if (!connections.containsKey(link) && !BridgeEntry.isConfigured(link.key)) {
             absent.computeIfAbsent(link, _ -> schedule(() -> retire(link)));
         }
     }

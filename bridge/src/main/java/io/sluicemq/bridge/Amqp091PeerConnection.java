@@ -103,11 +103,6 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
     }
 
     @Override
-    public void sendProperties(Map<Symbol, Object> properties) {
-        throw new IllegalStateException("only shards exchange properties");
-    }
-
-    @Override
     public int maxFrameBytes() {
         return 128 << 10; // RabbitMQ's default
     }

@@ -7,7 +7,6 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
@@ -49,7 +48,6 @@ public final class BridgeEngine implements BridgeAdmin {
     private final AbsentPeerMonitor absentPeers;
     private final BridgeReports reports;
     private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
-    private final ShardLinks shards;
     private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
     private final Map<PeerKey, BridgedPeer> accepted = new LinkedHashMap<>();
     /** The users of the configured entries' local sessions. */
@@ -63,12 +61,11 @@ public final class BridgeEngine implements BridgeAdmin {
         this.environment = environment;
         this.home = environment.broker().homeLoop();
         this.protocol = new Amqp10Protocol(
-                environment.broker(), environment.authenticator(), environment.options(), new PeerAcceptor());
+                environment.broker(), environment.authenticator(), environment.options(), this::accept);
         this.codec = new StoredMessageCodec(environment.formats());
         this.inDoubt = new InDoubtReleaser(environment.broker());
         this.absentPeers = new AbsentPeerMonitor(environment.broker(), environment.absentPeerTimeout());
         this.reports = new BridgeReports(this, environment.admin());
-        this.shards = new ShardLinks(this, home);
     }
 
     /** Returns the AMQP 1.0 protocol for the listeners. It serves clients as well as other brokers. */
@@ -86,10 +83,6 @@ public final class BridgeEngine implements BridgeAdmin {
 
     InDoubtReleaser inDoubt() {
         return inDoubt;
-    }
-
-    ShardLinks shards() {
-        return shards;
     }
 
     void withLoginRetries(Consumer<LoginRetryLimiter> task) {
@@ -166,24 +159,9 @@ public final class BridgeEngine implements BridgeAdmin {
         return allOf(steps);
     }
 
-    PeerDialer newDialer(BridgeConfig config) {
+    private PeerDialer newDialer(BridgeConfig config) {
         nextLoop = (nextLoop + 1) % environment.loops().size();
         return new PeerDialer(this, config, environment.loops().get(nextLoop));
-    }
-
-    /**
-     * Runs a data connection to each connected shard for each virtual host. Call before the network starts, and again
-     * when the virtual hosts or the credentials change. The result does not wait for any connection.
-     */
-    public CompletableFuture<Void> applyShards(
-            ShardNetwork network, Map<String, List<String>> partitions, String secret, BridgeTlsConfig tls) {
-        shards.join(network);
-        ShardLinks.Settings settings = new ShardLinks.Settings(Map.copyOf(partitions), secret, tls);
-        return on(home, () -> {
-            shards.apply(settings);
-            environment.broker().retireLinkQueues(home, settings::leadsToRemovedPartition);
-            return CompletableFuture.completedFuture(null);
-        });
     }
 
     private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue,
@@ -204,13 +182,12 @@ public final class BridgeEngine implements BridgeAdmin {
     public CompletableFuture<Void> stop() {
         return on(home, () -> {
             stopped = true;
-            shards.stop();
             return allOf(entries().map(entry -> on(entry.loop(), () -> entry.stop(false))).toList());
         });
     }
 
     private Stream<RunningEntry> entries() {
-        return Stream.of(configured.values(), shards.dialers(), accepted.values()).flatMap(Collection::stream);
+        return Stream.of(configured.values(), accepted.values()).flatMap(Collection::stream);
     }
 
     // ---- entries of other brokers
@@ -229,25 +206,8 @@ public final class BridgeEngine implements BridgeAdmin {
         } catch (IllegalArgumentException e) {
             throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "invalid open frame: " + e.getMessage());
         }
-        if (entry.isShard() && shards.refusal(entry.name(), user) instanceof String refusal) {
-            throw Amqp10Exception.connection(AmqpError.NOT_ALLOWED, refusal);
-        }
         String address = transport.name().split(" -> ", -1)[0];
         return new BridgedPeer(this, entry, transport.loop(), address, user, new AcceptedPeerListener(user.name()));
-    }
-
-    private final class PeerAcceptor implements PeerConnection.Acceptor {
-
-        @Override
-        public boolean isBroker(Open remote) {
-            return PeerDialect.of(remote) == PeerDialect.SLUICEMQ;
-        }
-
-        @Override
-        public PeerConnection.@Nullable Handler accept(Open remote, UserPrincipal user, TransportConnection transport)
-                throws Amqp10Exception {
-            return BridgeEngine.this.accept(remote, user, transport);
-        }
     }
 
     /** A peer may reconnect before this broker notices that its previous connection is dead. */

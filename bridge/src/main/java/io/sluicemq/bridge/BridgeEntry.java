@@ -53,28 +53,16 @@ record BridgeEntry(
     private static final Symbol IN_DOUBT = LinkProperties.key("in-doubt-timeout");
 
     static BridgeEntry of(BridgeConfig config) {
-        if (config.policy().mode() == BridgePolicy.Mode.SHARD) {
-            return ofShard(config.name(), true);
-        }
         return new BridgeEntry(
                 config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
                 config.peer().maxRetryInterval(), config.inDoubtTimeout(), config.shovel(), config.federated(),
                 Objects.requireNonNullElse(config.peer().user(), ""));
     }
 
-    /** Returns the entry for the shard with this name. Its key does not depend on which side connects. */
-    static BridgeEntry ofShard(String peer, boolean connects) {
-        return new BridgeEntry(peer, BridgeConsumerSpec.SHARD_PREFIX + peer, connects, ShardLinks.POLICY, null,
-                ShardLinks.MAX_RETRY_INTERVAL, null);
-    }
-
     /** @throws IllegalArgumentException if a property is missing or invalid */
     static BridgeEntry read(LinkProperties open) {
-        if (open.text(LinkProperties.SHARD) != null) {
-            return ofShard(open.name(LinkProperties.SHARD), false);
-        } else if (BridgeConsumerSpec.isReserved(open.name(NAME))
-                || open.name(MODE).equals(BridgePolicy.Mode.SHARD.name())) {
-            throw new IllegalArgumentException("the entry's name or mode is reserved for shards");
+        if (BridgeConsumerSpec.isReserved(open.name(NAME))) {
+            throw new IllegalArgumentException("the entry's name is reserved");
         }
         BridgePolicy policy = new BridgePolicy(
                 BridgePolicy.Mode.valueOf(open.name(MODE)), open.list(QUEUES), open.list(EXCLUDE), open.list(TOPICS),
@@ -106,23 +94,12 @@ record BridgeEntry(
                 .put(IN_DOUBT, inDoubtTimeout == null ? null : inDoubtTimeout.toMillis());
     }
 
-    static boolean isShardKey(String key) {
-        return key.startsWith(BridgeConsumerSpec.SHARD_PREFIX);
-    }
-
     /** Returns whether a key belongs to an entry of this broker's configuration, present or past. */
     static boolean isConfigured(String key) {
         return nameOf(key).equals(key);
     }
 
-    boolean isShard() {
-        return policy.mode() == BridgePolicy.Mode.SHARD;
-    }
-
     static String nameOf(String key) {
-        if (isShardKey(key)) {
-            return key.substring(BridgeConsumerSpec.SHARD_PREFIX.length());
-        }
         int separator = key.indexOf(KEY_SEPARATOR);
         return separator < 0 ? key : key.substring(0, separator);
     }
@@ -144,7 +121,7 @@ record BridgeEntry(
     }
 
     boolean pullsExcessCapacity() {
-        return isShard() || policy.mode() == BridgePolicy.Mode.FEDERATION && policy.consumerWindowBytes() == 0;
+        return policy.mode() == BridgePolicy.Mode.FEDERATION && policy.consumerWindowBytes() == 0;
     }
 
     String label() {

@@ -63,7 +63,7 @@ final class BridgeReports {
         BridgeStatus status = snapshot.status();
         BridgeEntry entry = snapshot.entry();
         List<BridgeStatus.Destination> all = new ArrayList<>(status.links());
-        if (entry.isShard() || !entry.onDemand() && !entry.configuredHere()) {
+        if (!entry.onDemand() && !entry.configuredHere()) {
             return all;
         }
         BridgedQueueNames names = new BridgedQueueNames(entry);
@@ -103,10 +103,8 @@ final class BridgeReports {
 
     /** Describes the entry of a disconnected peer that has pulled messages from this broker. */
     private static BridgeStatus absentPeer(InDoubtMessages messages) {
-        BridgePolicy.Mode mode =
-                BridgeEntry.isShardKey(messages.link()) ? BridgePolicy.Mode.SHARD : BridgePolicy.Mode.FEDERATION;
         return new BridgeStatus(
-                BridgeEntry.nameOf(messages.link()), mode, messages.virtualHost(), false,
+                BridgeEntry.nameOf(messages.link()), BridgePolicy.Mode.FEDERATION, messages.virtualHost(), false,
                 messages.peerNode(), BridgeState.CONNECTING, messages.sinceMillis(),
                 "waiting for the peer to reconnect",
                 0, 0, List.of());

@@ -103,8 +103,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable BrokerSession session;
     private @Nullable BridgeOperations operations;
     private @Nullable PeerConnection connection;
-    /** Null unless the peer is a shard. */
-    private @Nullable PartitionRoutes partitions;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private String node = "";
     private long maxMessageBytes;
@@ -165,11 +163,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     PeerDialect dialect() {
         return dialect;
-    }
-
-    @Nullable
-    StarvationRule starvationRule(String queue) {
-        return partitions == null ? null : partitions.starvationRule(queue);
     }
 
     SharedReceiveWindow window() {
@@ -273,15 +266,11 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         session = opened;
         operations = environment().broker().links(opened);
         operations().allowTakeoverFrom(engine::isRevoked);
-        long limit = entry.isShard()
-                ? Long.MAX_VALUE
-                : Math.min(environment().options().maxMessageBytes(), opened.producers().maxMessageBytes());
+        long limit = Math.min(environment().options().maxMessageBytes(), opened.producers().maxMessageBytes());
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.NODE, operations().nodeId())
                 .put(LinkProperties.MAX_MESSAGE_BYTES, limit);
-        if (entry.isShard()) {
-            properties.put(LinkProperties.SHARD, engine.shards().list().self());
-        } else if (entry.configuredHere()) {
+        if (entry.configuredHere()) {
             entry.write(properties);
         }
         return properties.map();
@@ -306,10 +295,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             running = true;
             emit(BrokerEvent.Kind.LINK_CONNECTED, "");
             topics.start();
-            if (entry.isShard()) {
-                partitions = new PartitionRoutes(this);
-                partitions.start();
-            } else if (entry.shovel() instanceof ShovelOptions shovel) {
+            if (entry.shovel() instanceof ShovelOptions shovel) {
                 BridgeQueueCreator.declare(session(), shovel, Callback.then(() -> {
                     if (running) {
                         watchQueues();
@@ -329,9 +315,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     /** Reads the peer's identity and limits; returns why the entry cannot run with it, or null. */
     private @Nullable String identify(LinkProperties open) {
-        if (entry.isShard() && !entry.name().equals(open.text(LinkProperties.SHARD))) {
-            return "the broker at " + address + " is not shard '" + entry.name() + "'";
-        }
         if (isForeign()) {
             node = address;
             if (entry.policy().duplex()) {
@@ -389,9 +372,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
      * other names. It pulls from the queue of its own name if it takes only some of the address's messages.
      */
     private String remoteAddress(String queue) {
-        if (entry.isShard()) {
-            return queue;
-        }
         String address = addressOf(queue);
         boolean byAddress = names.test(address) && (!entry.onDemand() || queue.equals(onlyQueueOf(address)));
         return names.remoteAddress(byAddress ? address : queue, dialect);
@@ -479,10 +459,10 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (isForeign() || source == null || target == null || !isQueueName(source) || !isQueueName(target)) {
             throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "a link between brokers must join two queues");
         }
-        if (routes.size() >= MAX_ROUTES && !entry.isShard()) {
+        if (routes.size() >= MAX_ROUTES) {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
         }
-        String queue = !outgoing ? target : entry.isShard() ? source : onlyQueueOf(source);
+        String queue = outgoing ? onlyQueueOf(source) : target;
         if (!outgoing && new LinkProperties(request.getProperties()).flag(LinkProperties.RESOLVE_ONLY)) {
             queue = QueueRoute.NO_QUEUE;
             if (routes.get(RouteKey.of(target, source, false)) instanceof QueueRoute refused) {
@@ -494,7 +474,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         } else if (!entry.transfers(outgoing)
                 || queue.startsWith(BridgeQueueSpec.PREFIX)
                 || outgoing != entry.onDemand()
-                || (entry.configuredHere() && !entry.isShard() && !names.includes(queue, addressOf(queue)))) {
+                || (entry.configuredHere() && !names.includes(queue, addressOf(queue)))) {
             // The session of an outbound connection has all permissions, so only the entry restricts the peer.
             throw Amqp10Exception.link(
                     AmqpError.UNAUTHORIZED_ACCESS,
@@ -504,13 +484,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return outgoing
                 ? route.accept(new RouteSender(route, RouteSender.Purpose.PULL))
                 : route.accept(new RouteReceiver(route, null));
-    }
-
-    @Override
-    public void onProperties(Map<Symbol, Object> properties) {
-        if (running && partitions != null) {
-            partitions.onProperties(new LinkProperties(properties));
-        }
     }
 
     private static boolean isQueueName(String name) {
@@ -567,9 +540,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         drainTimeout.cancel();
         stopRoutes(() -> {
             released.run();
-            if (partitions != null) {
-                engine.shards().onReleased(entry.name());
-            }
             listener.onClosed(this, LinkProperties.printable(reason), refused);
             closed.complete(null);
         });
@@ -579,9 +549,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         running = false;
         afterRoutes = then;
         watches.forEach(BridgeOperations.Watch::close);
-        if (partitions != null) {
-            partitions.stop();
-        }
         List.copyOf(routes.values()).forEach(QueueRoute::update);
         continueIfNoRoutes();
     }

@@ -70,7 +70,7 @@ final class BridgedTopics {
 
     BridgeQueueSpec replies(String peerNode, String connectionId) {
         return new BridgeQueueSpec(
-                queueName("replies", entry.isShard() ? "" : connectionId),
+                queueName("replies", connectionId),
                 entry.key(),
                 peerNode,
                 entry.policy().maxHops(),
@@ -78,7 +78,7 @@ final class BridgedTopics {
                 topic -> false,
                 topic -> false,
                 queue -> false,
-                entry.isShard(),
+                false,
                 false);
     }
 

@@ -24,14 +24,11 @@ final class ExcessCapacityRule {
     private record Sample(long nanos, long consumed) {}
 
     private final ArrayDeque<Sample> samples = new ArrayDeque<>(0);
-    private final int reserve;
     private long consumed;
     private long networkNanos;
     private long storeNanos;
 
-    /** @param reserve the messages to keep ready for a consumer that is slower than the round trips */
-    ExcessCapacityRule(long consumed, int reserve) {
-        this.reserve = reserve;
+    ExcessCapacityRule(long consumed) {
         this.consumed = consumed;
     }
 
@@ -78,7 +75,7 @@ final class ExcessCapacityRule {
         }
         // A consumer that is slower than the window still needs its next message.
         long taken = samples.isEmpty()
-                ? Math.min(reserve, consumed)
+                ? Math.min(1, consumed)
                 : Math.max(0, consumed - samples.peekFirst().consumed());
         return Math.ceilDiv(Math.min(demand.freeCredit(), Integer.MAX_VALUE), Math.max(1, demand.upstreams())) + taken;
     }

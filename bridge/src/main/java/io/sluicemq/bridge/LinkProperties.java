@@ -15,9 +15,6 @@ record LinkProperties(Map<Symbol, Object> map) {
     /** Open: the node ID. Its presence announces version 1 of this protocol. */
     static final Symbol NODE = key("link-1");
 
-    /** Open: the name of the shard that sends the frame. */
-    static final Symbol SHARD = key("shard");
-
     /** Open: the limit on a message's header plus body, in bytes. */
     static final Symbol MAX_MESSAGE_BYTES = key("max-message-size");
 

@@ -75,11 +75,6 @@ final class LocalPeerConnection implements PeerConnection, SessionListener {
     }
 
     @Override
-    public void sendProperties(Map<Symbol, Object> properties) {
-        throw new IllegalStateException("only shards exchange properties");
-    }
-
-    @Override
     public int maxFrameBytes() {
         return Integer.MAX_VALUE;
     }

@@ -9,7 +9,6 @@ import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.bridge.ShovelOptions;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
@@ -67,7 +66,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         this.entry = BridgeEntry.of(config);
         this.loop = loop;
         this.user =
-                UserPrincipal.named(entry.isShard() ? ShardNetwork.USER : entry.label(), UserAccess.ALL.withLink(true));
+                UserPrincipal.named(entry.label(), UserAccess.ALL.withLink(true));
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new OneShotTimer(loop);

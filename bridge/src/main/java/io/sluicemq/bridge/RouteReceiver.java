@@ -105,7 +105,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         this.sources = demand == null ? null : demand.sources();
         this.capacity =
                 demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity()
-                        ? new ExcessCapacityRule(demand.consumed(), peer.entry().isShard() ? 0 : 1)
+                        ? new ExcessCapacityRule(demand.consumed())
                         : null;
         this.reporter = new WithheldCreditReporter(route, this::state, this::blockedOn, this::onReportChanged);
     }
@@ -140,7 +140,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             updateCredit();
         } else if (link != null) {
             open();
-        } else if (declaration == null && !peer.isForeign() && !peer.entry().isShard()) {
+        } else if (declaration == null && !peer.isForeign()) {
             peer.session().topology().describeQueue(route.queue(), request(found -> declaration = found));
         } else if (!attachRequested) {
             attachRequested = true;
@@ -301,9 +301,6 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             reporter.update();
         } else if (peer.isForeign() && storing == 0) {
             quiet.start(QUIET_NANOS, () -> link().close(null));
-        } else if (peer.entry().isShard() && route.linkQueue() == null && error() == null) {
-            // The sender keeps these messages charged, and this partition may be waiting for that very capacity.
-            stream().overdrawRemaining();
         }
     }
 
@@ -316,10 +313,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         long bytes = Math.min(peer.window().bytesPerLink(), fixed > 0 ? fixed : Long.MAX_VALUE);
         long window = Math.clamp(bytes / messageBytes, 1, INITIAL_CREDIT + CREDIT_GROWTH * received);
         long ready = capacity == null ? 0 : requireNonNull(route.demand()).ready();
-        int change = ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
-        StarvationRule starvation = peer.starvationRule(route.queue());
-        int overtaken = (int) Math.min(window, starvation == null ? 0 : starvation.credit());
-        return overtaken == 0 ? change : Math.max(change, ExcessCapacityRule.creditChange(overtaken, 0, 0, credit));
+        return ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
     }
 
     private BridgeState state() {
@@ -430,9 +424,6 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         schedule();
         if (received++ == 0 && capacity != null && grantNanos != UNSET) {
             capacity.onFirstMessage(loop.nanoTime() - grantNanos);
-        }
-        if (peer.starvationRule(route.queue()) instanceof StarvationRule starvation) {
-            starvation.onReceived();
         }
         long number = peer.numbersMessages() ? Math.max(0, tag) : 0;
         if (number != 0 && number <= lastNumber) {

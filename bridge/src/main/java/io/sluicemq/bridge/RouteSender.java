@@ -318,9 +318,6 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             route.setState(BridgeState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
-            if (remoteState == BridgeState.NO_CREDIT && peer.entry().isShard()) {
-                peer.engine().shards().onTargetFull(peer.session().virtualHost(), route.queue());
-            }
         } else if (link instanceof LocalPeerSender local && local.blockedOn() instanceof String reason) {
             route.setState(BridgeState.NO_CREDIT, List.of("the link is blocked: " + reason));
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
@@ -445,13 +442,6 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     @Override
     public void onMessageRefused(String reason, boolean deadLettered) {
         route.onMessageRefused(reason + " and " + (deadLettered ? "was dead-lettered" : "stays in the queue"));
-    }
-
-    @Override
-    public void onOldestMessage(long readyMillis) {
-        if (peer.isRunning()) {
-            PartitionRoutes.announceOldest(peer, route.queue(), readyMillis);
-        }
     }
 
     @Override

@@ -65,7 +65,7 @@ final class TopicRoutes {
         if (entry.federated() instanceof FederatedResources federated) {
             federateExchanges(federated);
         }
-        if (!entry.configuredHere() && !entry.isShard()) {
+        if (!entry.configuredHere()) {
             retireQueues(queue -> !names.uses(queue));
         }
     }

@@ -16,7 +16,7 @@ class ExcessCapacityRuleTest {
     @ParameterizedTest
     @CsvSource({"10, 2, 2", "10, 50, 12", "1, 100, 220"})
     void shouldKeepAConsumerBusyWithFewMessagesAtAnyDistance(int workMillis, int roundTripMillis, int maxHeld) {
-        ExcessCapacityRule rule = new ExcessCapacityRule(0, 1);
+        ExcessCapacityRule rule = new ExcessCapacityRule(0);
         rule.onNetworkRoundTrip(roundTripMillis * MILLISECOND);
         int[] arrivals = new int[6000];
         int ready = 0;

@@ -20,7 +20,6 @@ import picocli.CommandLine.Spec;
             "",
             "The backup is a verified data directory with the users and every unconsumed",
             "message that was confirmed before the command started. To restore, serve a copy.",
-            "A shard with partitions is copied as it was when its backup set started.",
             "Exit codes: 0 complete, 1 failed, corrupt or stale, 2 unusable source or target.",
             "",
             "  sluicemq backup backups/monday"
@@ -38,12 +37,8 @@ final class BackupCommand implements Callable<Integer> {
     private @Nullable Path usersFile;
 
     @Option(names = "--allow-stale",
-            description = "Copy a cluster member that is stopped, lags or has no leader, or a shard without its other partitions.")
+            description = "Copy a cluster member that is stopped, lags or has no leader.")
     private boolean allowStale;
-
-    @Option(names = "--set", paramLabel = "NAME",
-            description = "For a shard with partitions: the backup set to join, or 'new'.")
-    private @Nullable String set;
 
     @Parameters(paramLabel = "TARGET", description = "New or empty directory.")
     private Path target;
@@ -52,6 +47,6 @@ final class BackupCommand implements Callable<Integer> {
     public Integer call() {
         BrokerFiles files = LocalBroker.files(spec, null, data);
         return DataDirectoryBackup.run(files.data(), target, usersFile == null ? files.usersFile() : usersFile,
-                allowStale, set, spec.commandLine().getOut(), spec.commandLine().getErr());
+                allowStale, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 }

@@ -5,7 +5,6 @@ import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.shard.ShardDirectory;
-import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
@@ -285,7 +284,7 @@ final class EngineRuntime {
     synchronized void refreshLinks() {
         List<BridgeConfig> all = Stream.concat(configuredLinks.stream(), parameterLinks.stream()).toList();
         List<BridgeConfig> running =
-                all.stream().filter(each -> shards == null || shards.runsLinksOf(each.virtualHost())).toList();
+                all.stream().filter(each -> shards == null || shards.serves(each.virtualHost())).toList();
         await(_ -> links().apply(all, running), "applying bridges and federations");
     }
 
@@ -313,18 +312,16 @@ final class EngineRuntime {
      */
     List<String> declare(ServerConfig config) {
         return declare(config.declarations().stream()
-                .filter(each -> shards == null || shards.declares(each.resources().virtualHost())).toList());
+                .filter(each -> shards == null || shards.serves(each.resources().virtualHost())).toList());
     }
 
     List<String> declare(List<DeclaredTopology> declarations) {
         List<String> failures = new ArrayList<>();
         for (DeclaredTopology declared : declarations) {
             try {
-                await(_ -> shards == null
-                        ? operations().declare(declared.resources())
-                        : shards.declare(declared.resources()), "creating resources")
+                await(_ -> operations().declare(declared.resources()), "creating resources")
                         .forEach(rejection -> failures.add(declared.problem(rejection).toString()));
-            } catch (IllegalStateException | ShardUnavailableException e) {
+            } catch (IllegalStateException e) {
                 failures.add("vhost '" + declared.resources().virtualHost() + "': " + e.getMessage());
             }
         }

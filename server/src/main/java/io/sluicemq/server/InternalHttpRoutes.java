@@ -9,12 +9,10 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.server.config.format.ConfigException;
-import io.sluicemq.server.data.BackupPositions;
 import io.sluicemq.server.users.UserEdit;
 import io.sluicemq.server.users.UsersFileEditor;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Consumer;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes that only the admin socket serves. A follower forwards the changes to the leader. */
@@ -29,19 +27,7 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
                 HttpRoute.post(UsersFileEditor.EDIT_PATH, AdminRole.ADMINISTRATOR, "Changes a user", "a UserEdit",
                         this::editUser),
                 HttpRoute.post(CONFIGURATION_PATH, AdminRole.ADMINISTRATOR, "Replaces the cluster's configuration",
-                        "the configuration and the actor", this::configure),
-                HttpRoute.post(BackupPositions.PATH, AdminRole.ADMINISTRATOR, "Fixes the positions of a backup set",
-                        "an empty object", _ -> onShard(ShardRuntime::prepareBackup)),
-                HttpRoute.delete(BackupPositions.PATH + "/{name}", AdminRole.ADMINISTRATOR,
-                        "Releases this shard's position",
-                        call -> onShard(shard -> shard.backupPositions().release(call.path("name")))));
-    }
-
-    private ApiResponse onShard(Consumer<ShardRuntime> action) {
-        return ApiException.call(() -> {
-            action.accept(runtime.requireShards());
-            return ApiResponse.of(204);
-        });
+                        "the configuration and the actor", this::configure));
     }
 
     private ApiResponse usersFile() {

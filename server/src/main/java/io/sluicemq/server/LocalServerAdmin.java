@@ -21,7 +21,6 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.bridge.BridgeAdmin;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
@@ -229,8 +228,8 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public boolean putVirtualHost(AdminCaller actor, String name, VirtualHostMetadata metadata,
-            PlacementRequest placement) {
-        boolean created = broker.settings().putVirtualHost(name, metadata, placement);
+            @Nullable String shard) {
+        boolean created = broker.settings().putVirtualHost(name, metadata, shard);
         AuditLogger.logChange(
                 LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(),
                 (created ? "created" : "updated") + " vhost '" + name + "'");

@@ -1,41 +1,28 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.admin.TopologyDeclarations;
-import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardUnavailableException;
-import io.sluicemq.base.LogEvent;
-import io.sluicemq.broker.host.PartitionRules;
-import io.sluicemq.broker.settings.AddressPolicy;
-import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
-import io.sluicemq.server.data.BackupPositions;
 import io.sluicemq.shard.ShardNode;
 import io.sluicemq.shard.catalog.Catalog;
 import io.sluicemq.shard.catalog.CatalogDirectory;
 import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.control.ShardMesh;
-import io.sluicemq.shard.partition.PartitionBackup;
-import io.sluicemq.shard.partition.PartitionedHosts;
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -51,8 +38,6 @@ final class ShardRuntime implements CatalogReplica.Host {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardRuntime.class);
 
-    private static final long DRAIN_INSPECTION_MILLIS = 500;
-    private static final long MAX_BACKUP_PAUSE_SECONDS = 15;
     private static final String RELOAD_SERVICE = "reload";
     private static final String OUTCOME_SERVICE = "reload-outcome";
     private static final String SIZE_LIMITS_SERVICE = "enable-size-limits";
@@ -62,10 +47,6 @@ final class ShardRuntime implements CatalogReplica.Host {
     private final ExecutorService applier = ShardNode.serialExecutor("sluicemq-shard");
     private final VirtualHostStore virtualHosts;
     private final ShardNode node;
-    private final ExecutorService partitionThread = ShardNode.serialExecutor("sluicemq-partitions");
-    private final PartitionedHosts partitions;
-    private final BackupPositions backupPositions;
-    private final PartitionBackup backup;
     private final Object storeLock = new Object();
     private volatile ShardsConfig config;
     private volatile boolean stopped;
@@ -79,12 +60,6 @@ final class ShardRuntime implements CatalogReplica.Host {
         this.virtualHosts = engine.engine().virtualHostStore(ShardRuntime::startThread);
         this.node = new ShardNode(runtime.settings().documents().openShard(config.list()), this,
                 engine.engine().homeLoop(), engine.linkConnector(), config.secret(), config.tls());
-        PartitionStore store = engine.engine().partitions();
-        this.partitions = new PartitionedHosts(catalog(), network(), store, virtualHosts, partitionThread,
-                CompletableFuture.delayedExecutor(DRAIN_INSPECTION_MILLIS, TimeUnit.MILLISECONDS, Runnable::run));
-        this.backupPositions = new BackupPositions(Objects.requireNonNull(runtime.config().data()), partitionThread);
-        this.backup = new PartitionBackup(catalog(), network(), store, backupPositions, partitionThread,
-                CompletableFuture.delayedExecutor(MAX_BACKUP_PAUSE_SECONDS, TimeUnit.SECONDS, Runnable::run));
     }
 
     private static void startThread(Runnable task) {
@@ -101,14 +76,11 @@ final class ShardRuntime implements CatalogReplica.Host {
         network().serve(SIZE_LIMITS_SERVICE,
                 (_, body) -> engine.engine().enableSizeLimits(ApiJson.read(body).path("vhost").asString())
                         .thenApply(enabled -> ApiJson.bytes(ApiJson.object().put("enabled", enabled))));
-        connectPartitions();
-        catalog().addListener(this::connectPartitions);
         // Clients follow the applied state, so they find the declarations of a new virtual host.
         engine.startHandover(
-                new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state()),
-                        network()),
+                new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state())),
                 network(), runtime.users().authenticator(), () -> config);
-        node.enableMoves(virtualHosts, partitions);
+        node.enableMoves(virtualHosts);
         node.warnIfDifferent(config.list());
         node.start();
     }
@@ -120,7 +92,6 @@ final class ShardRuntime implements CatalogReplica.Host {
         }
         node.stop();
         applier.shutdown();
-        partitionThread.shutdown();
     }
 
     private void requireRunning() {
@@ -141,34 +112,17 @@ final class ShardRuntime implements CatalogReplica.Host {
         return node.network();
     }
 
-    private synchronized void connectPartitions() {
-        if (!stopped) {
-            var _ = engine.links().applyShards(network(),
-                    catalog().applied() instanceof LocalShard applied ? PartitionedHosts.servedBy(applied) : Map.of(),
-                    config.secret(), config.tls());
-        }
-    }
-
-    /** Returns when this shard has a position for its next backup that is consistent with those of the others. */
-    void prepareBackup() {
-        node.await(backup.prepare());
-    }
-
-    BackupPositions backupPositions() {
-        return backupPositions;
-    }
-
     /** Applies a reloaded section, and adds the changed keys to {@code applied}. */
     void reload(ShardsConfig next, List<String> applied) {
         node.reloadMembers(next.list(), applied);
         node.warnIfDifferent(next.list());
         config = next;
         network().setCredentials(next.secret(), next.tls());
-        connectPartitions();
-        next.placements().forEach((name, request) -> {
-            if (catalog().placements().get(name) instanceof Placement placement && !request.isMetBy(placement)) {
-                applied.add("shards.placements (not applied: vhost '" + name + "' is already on " + placement.shards()
-                        + ")");
+        next.placements().forEach((name, shard) -> {
+            if (catalog().placements().get(name) instanceof Placement placement && !placement.shard().equals(shard)) {
+                applied.add(
+                        "shards.placements (not applied: vhost '" + name + "' is already on shard " + placement.shard()
+                                + ")");
             }
         });
     }
@@ -192,10 +146,10 @@ final class ShardRuntime implements CatalogReplica.Host {
         }
     }
 
-    /** Returns whether the other connected shards of a virtual host can limit its size without a restart. */
+    /** Returns whether the shard of a virtual host, if it is another one and connected, can limit its size without a restart. */
     boolean enableSizeLimits(String virtualHost) {
         return !(catalog().placements().get(virtualHost) instanceof Placement placement)
-                || connectedPeers(placement.shards()).stream()
+                || connectedPeers(List.of(placement.shard())).stream()
                         .map(shard -> ask(shard, SIZE_LIMITS_SERVICE, ApiJson.object().put("vhost", virtualHost)))
                         .allMatch(each -> each.path("enabled").asBoolean());
     }
@@ -211,62 +165,16 @@ final class ShardRuntime implements CatalogReplica.Host {
     }
 
     /** Places the virtual hosts that have no placement: first those for which the operator has chosen. */
-    Catalog place(Catalog current, ServerConfig settings, Map<String, PlacementRequest> requested) {
-        Map<String, PlacementRequest> requests = new HashMap<>(config.placements());
+    Catalog place(Catalog current, ServerConfig settings, Map<String, String> requested) {
+        Map<String, String> requests = new HashMap<>(config.placements());
         requests.putAll(requested);
         Catalog next = current;
         for (String name : settings.virtualHosts().stream()
                 .sorted(Comparator.comparing(each -> !requests.containsKey(each))).toList()) {
-            next = next.place(name, requests.getOrDefault(name, PlacementRequest.ANY),
-                    shard -> network().unavailable(shard) == null)
-                    .addPartitions(name, requested.getOrDefault(name, PlacementRequest.ANY));
-        }
-        for (DeclaredTopology each : settings.declarations()) {
-            String name = each.resources().virtualHost();
-            if (!current.placements().containsKey(name) && isPartitioned(next, name)) {
-                List<Rejection> rejections = new ArrayList<>();
-                next = partitions.withDeclarations(next, each.resources(), rejections);
-                rejections.forEach(rejection -> LogEvent.DECLARATION_NOT_APPLIED.log(
-                        LOG, "Declaration not applied: {}", each.problem(rejection)));
-            }
-        }
-        for (String name : settings.virtualHosts()) {
-            if (isPartitioned(next, name)) {
-                refuseDeletions(settings.addressSettings(), PartitionedHosts.declared(next, name));
-            }
+            next = next.place(name, requests.get(name),
+                    shard -> network().unavailable(shard) == null);
         }
         return next;
-    }
-
-    /** No partition can decide alone that a queue is unused or too slow. */
-    private static void refuseDeletions(AddressSettings settings, TopologyDeclarations declared) {
-        for (AddressPolicy policy : settings.policiesOf(declared.virtualHost()).policies()) {
-            if (policy.arguments().containsKey("x-expires")) {
-                throw new IllegalArgumentException(policy.source()
-                        + ": a partitioned vhost does not support expires; use message-ttl, or an ordinary vhost");
-            }
-        }
-        List<Rejection> rejections = PartitionRules.checkDeletions(settings, declared);
-        if (!rejections.isEmpty()) {
-            throw new IllegalArgumentException(rejections.getFirst().error().toString());
-        }
-    }
-
-    private static boolean isPartitioned(Catalog catalog, String virtualHost) {
-        return catalog.placements().get(virtualHost) instanceof Placement placement && placement.partitioned();
-    }
-
-    /** Whether a reload of this shard applies the configured declarations of a virtual host. */
-    boolean declares(String virtualHost) {
-        LocalShard state = catalog().state();
-        return servesAlone(virtualHost) || state.holdsCatalog() && isPartitioned(state.catalog(), virtualHost);
-    }
-
-    CompletableFuture<List<Rejection>> declare(TopologyDeclarations resources) {
-        return isPartitioned(catalog().state().catalog(), resources.virtualHost())
-                ? CompletableFuture.completedFuture(node.await( // its errors name the shards that lack the change
-                        partitions.change(resources, TopologyDeclarations.of(resources.virtualHost(), List.of()))))
-                : engine.operations().declare(resources);
     }
 
     @Override
@@ -280,16 +188,8 @@ final class ShardRuntime implements CatalogReplica.Host {
     public void store(LocalShard state) {
         synchronized (storeLock) {
             requireRunning();
-            if (state.confirmed()) {
-                backupPositions.forgetRestoredSet();
-            }
             runtime.settings().documents().put(LocalShard.FILE, state.text());
         }
-    }
-
-    @Override
-    public String backupSet() {
-        return backupPositions.restoredSet();
     }
 
     @Override
@@ -314,7 +214,6 @@ final class ShardRuntime implements CatalogReplica.Host {
                     return catalog().state().catalog();
                 });
                 applyCopies(state);
-                engine.await(_ -> partitions.apply(), "applying the partitions");
                 declareConfigured();
             }
             engine.refreshLinks();
@@ -325,9 +224,6 @@ final class ShardRuntime implements CatalogReplica.Host {
     /** The engine reports a virtual host that exists nowhere as a single broker does. */
     private @Nullable String refusal(String virtualHost) {
         LocalShard state = catalog().state();
-        if (isPartitioned(state.catalog(), virtualHost) && !engine.engine().partitions().isConfigured(virtualHost)) {
-            return Objects.requireNonNullElse(state.refusal(virtualHost), "vhost '" + virtualHost + "' is starting");
-        }
         if (state.confirmed() && state.catalog().placements().get(virtualHost) instanceof Placement placement
                 && placement.move() != null && placement.shard().equals(state.name())
                 && state.copies().get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy)) {
@@ -354,24 +250,13 @@ final class ShardRuntime implements CatalogReplica.Host {
 
     private void declareConfigured() {
         List<DeclaredTopology> wanted = runtime.effectiveConfig().declarations().stream()
-                .filter(each -> servesAlone(each.resources().virtualHost())).toList();
+                .filter(each -> serves(each.resources().virtualHost())).toList();
         engine.declare(wanted.stream().filter(each -> !declared.contains(each.resources())).toList());
         declared = wanted.stream().map(DeclaredTopology::resources).toList();
     }
 
-    /** Whether this shard serves the virtual host, and it is not partitioned. */
-    private boolean servesAlone(String virtualHost) {
-        return servedPlacement(virtualHost).filter(each -> !each.partitioned()).isPresent();
-    }
-
-    /** Whether the bridges and federations of the virtual host run on this shard. */
-    boolean runsLinksOf(String virtualHost) {
-        return servedPlacement(virtualHost).filter(each -> each.shard().equals(config.list().self())).isPresent();
-    }
-
-    private Optional<Placement> servedPlacement(String virtualHost) {
-        LocalShard state = catalog().state();
-        return Optional.ofNullable(state.catalog().placements().get(virtualHost))
-                .filter(_ -> state.refusal(virtualHost) == null);
+    /** Whether this shard serves the virtual host, and so applies its declarations and runs its links. */
+    boolean serves(String virtualHost) {
+        return catalog().state().refusal(virtualHost) == null;
     }
 }

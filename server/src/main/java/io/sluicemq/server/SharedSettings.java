@@ -6,7 +6,6 @@ import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
@@ -18,7 +17,6 @@ import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.management.http.route.ApiJson;
-import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
@@ -328,8 +326,8 @@ final class SharedSettings {
         ObjectNode request = ApiJson.object().put("actor", actor).set("configuration", configuration);
         if (next.shards() != null) {
             next.shards().placements().forEach(
-                    (name, placement) -> request.withObjectProperty("placements").set(name,
-                            RecordJson.write(placement)));
+                    (name, shard) -> request.withObjectProperty("placements").putObject(name).putArray("shards")
+                            .add(shard));
         }
         try {
             ObjectNode response = runtime.serving().isPresent()
@@ -377,9 +375,10 @@ final class SharedSettings {
         }
         List<String> applied = new ArrayList<>();
         List<String> needRestart = new ArrayList<>();
-        Map<String, PlacementRequest> placements = new HashMap<>();
+        Map<String, String> placements = new HashMap<>();
         request.path("placements")
-                .forEachEntry((name, json) -> placements.put(name, RecordJson.read(json, PlacementRequest.class)));
+                .forEachEntry(
+                        (name, json) -> json.path("shards").forEach(each -> placements.put(name, each.asString())));
         reconfigure(configuration, placements, request.path("actor").asString(), applied, needRestart);
         applied.addAll(runtime.requireServing().declare(effectiveConfig()));
         ObjectNode response = ApiJson.object();
@@ -405,7 +404,7 @@ final class SharedSettings {
         return true;
     }
 
-    private synchronized void reconfigure(ObjectNode configuration, Map<String, PlacementRequest> placements,
+    private synchronized void reconfigure(ObjectNode configuration, Map<String, String> placements,
             String actor, List<String> applied, List<String> needRestart) {
         for (String key : SharedConfiguration.changedKeys(stored().configuration(), configuration)) {
             (ReloadResult.RELOADABLE.contains(key) ? applied : needRestart).add(key);
@@ -512,19 +511,16 @@ final class SharedSettings {
         }
     }
 
-    synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata, PlacementRequest request) {
-        boolean chosen = !request.equals(PlacementRequest.ANY);
-        if (chosen && started.shards() == null) {
+    synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata, @Nullable String shard) {
+        if (shard != null && started.shards() == null) {
             throw new IllegalArgumentException("this broker's configuration has no shards section");
         }
-        if (chosen && runtime.requireShards().catalog().placements().get(name) instanceof Placement placement
-                && !request.isMetBy(placement) && !request.addsPartitionsTo(placement)) {
-            throw new IllegalStateException("vhost '" + name + "' already exists "
-                    + (placement.partitioned() ? "with partitions on " : "on shard ")
-                    + String.join(", ", placement.shards()));
+        if (shard != null && runtime.requireShards().catalog().placements().get(name) instanceof Placement placement
+                && !placement.shard().equals(shard)) {
+            throw new IllegalStateException("vhost '" + name + "' already exists on shard " + placement.shard());
         }
         boolean created = !hasVirtualHost(stored(), name);
-        change(stored -> putVirtualHost(stored, name, metadata), chosen ? Map.of(name, request) : Map.of());
+        change(stored -> putVirtualHost(stored, name, metadata), shard != null ? Map.of(name, shard) : Map.of());
         return created;
     }
 
@@ -646,7 +642,7 @@ final class SharedSettings {
         change(change, Map.of());
     }
 
-    private void change(Consumer<StoredSettings> change, Map<String, PlacementRequest> placements) {
+    private void change(Consumer<StoredSettings> change, Map<String, String> placements) {
         runtime.requireRunning();
         StoredSettings stored = stored().copy();
         change.accept(stored);
@@ -656,7 +652,7 @@ final class SharedSettings {
     }
 
     /** @param placements the operator's choices for new virtual hosts */
-    private void store(State next, Map<String, PlacementRequest> placements) {
+    private void store(State next, Map<String, String> placements) {
         String text = next.stored().text();
         if (started.shards() == null) {
             documents.put(SettingsDocuments.SETTINGS, text);

@@ -22,7 +22,6 @@ import io.sluicemq.shard.catalog.ShardStatus;
 import io.sluicemq.shard.control.ShardMesh;
 import io.sluicemq.shard.move.MoveCoordinator;
 import io.sluicemq.shard.move.MoveOperations;
-import io.sluicemq.shard.partition.PartitionedHosts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -58,7 +57,6 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     private final ShardMesh network;
     private final CatalogReplica catalog;
     private volatile @Nullable MoveAdmin moves;
-    private volatile @Nullable PartitionedHosts partitions;
     /** Used only on the executor, as is the next field. */
     private List<String> loggedProblems = List.of();
     private ShardList list;
@@ -80,11 +78,9 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     }
 
     /** Takes part in moves and drains. Call before {@link #start}. */
-    public void enableMoves(VirtualHostStore store, PartitionedHosts hosts) {
-        partitions = hosts;
+    public void enableMoves(VirtualHostStore store) {
         Executor delayed = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
-        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed),
-                hosts::drainObstacles);
+        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed));
     }
 
     @Override
@@ -161,7 +157,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
             all.add("shard " + own.name() + " cannot apply the catalog: " + failure);
         }
         if (own.refusal() instanceof String refusal) {
-            all.add(catalog.restoreProblem() instanceof String problem ? problem : refusal);
+            all.add(refusal);
             return all;
         }
         if (own.catalogLost() && catalog.unavailable() instanceof String lost) {
@@ -178,12 +174,9 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     }
 
     private static String remedyForUnused(LocalShard own, String name) {
-        if (!(own.catalog().placements().get(name) instanceof Placement placement)) {
-            return "'sluicemq shard recover' adds it to the catalog";
-        }
-        return placement.partitioned() && placement.refersTo(requireNonNull(own.copies().get(name)))
-                ? "add a partition on this shard to deliver its messages"
-                : "'sluicemq shard accept " + own.name() + "' deletes it";
+        return own.catalog().placements().containsKey(name)
+                ? "'sluicemq shard accept " + own.name() + "' deletes it"
+                : "'sluicemq shard recover' adds it to the catalog";
     }
 
     private void addMissingLinks(LocalShard own, List<String> problems) {
@@ -191,7 +184,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
         if (statuses.get(own.name()) instanceof ShardStatus status) {
             status.links().forEach((name, links) -> {
                 if (own.catalog().placements().get(name) instanceof Placement placement
-                        && !placement.shards().contains(own.name())
+                        && !placement.shard().equals(own.name())
                         && statuses.get(placement.shard()) instanceof ShardStatus holder
                         && !holder.links().getOrDefault(name, List.of()).containsAll(links)) {
                     problems.add("the links " + links + " of vhost '" + name + "' do not all run: add them to the"
@@ -277,10 +270,8 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
 
     @Override
     public void recoverCatalog(boolean force) {
-        PartitionedHosts hosts = requireNonNull(partitions);
-        await(new CatalogOperations(catalog).recover(force, await(hosts.recoverDeclarations())));
+        await(new CatalogOperations(catalog).recover(force));
         awaitApplied(this::isConnected);
-        await(hosts.completeAll());
     }
 
     /** Applies the list of a reloaded file, and adds the outcome to {@code applied}. */

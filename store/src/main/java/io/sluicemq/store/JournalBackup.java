@@ -10,7 +10,6 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
@@ -47,36 +46,9 @@ public final class JournalBackup implements Closeable {
 
     /** Copies the journal into an empty directory and syncs it. Corruption is copied too, so verify the result. */
     public static void copy(Path source, Path target, ProgressListener progress) throws IOException {
-        copy(source, target, Long.MAX_VALUE, progress);
-    }
-
-    /** @param end the result of {@link #pin}, if {@code source} is its directory */
-    public static void copy(Path source, Path target, long end, ProgressListener progress) throws IOException {
         try (JournalBackup backup = new JournalBackup(source)) {
             backup.openFiles();
-            backup.copyTo(new FileSystemDisk(target), Math.min(end, backup.findEnd()), progress);
-        }
-    }
-
-    /** Keeps the journal's present files as hard links in an empty directory, and returns the position of its end. */
-    public static long pin(Path source, Path target) throws IOException {
-        for (int attempt = 1;; attempt++) {
-            List<Path> links = new ArrayList<>();
-            try (JournalBackup backup = new JournalBackup(source)) {
-                backup.openFiles();
-                long end = backup.findEnd();
-                for (DiskFile file : backup.filesBefore(end)) {
-                    links.add(Files.createLink(target.resolve(file.name()), source.resolve(file.name())));
-                }
-                return end;
-            } catch (NoSuchFileException e) {
-                if (attempt == MAX_LISTINGS) {
-                    throw e;
-                }
-                for (Path link : links) {
-                    Files.delete(link);
-                }
-            }
+            backup.copyTo(new FileSystemDisk(target), backup.findEnd(), progress);
         }
     }
 

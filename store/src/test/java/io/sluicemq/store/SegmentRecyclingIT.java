@@ -17,9 +17,11 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -194,9 +196,13 @@ class SegmentRecyclingIT {
             throws IOException {
         try (RecyclingJournal writer = recycled(new FileSystemDisk(source), SMALL, FILLER)) {
             writer.append(bytes("saved"));
-            long end = JournalBackup.pin(source, links);
+            try (Stream<Path> files = Files.list(source)) {
+                for (Path file : files.toList()) {
+                    Files.createLink(links.resolve(file.getFileName()), file);
+                }
+            }
             writer.fillUntilSegment(6, FILLER);
-            JournalBackup.copy(links, target, end, (_, _) -> {});
+            JournalBackup.copy(links, target, (_, _) -> {});
         }
         assertHoldsTheSavedRecord(target);
     }

@@ -192,7 +192,7 @@ class HandoverServiceIT {
                 protected void handshake(ByteBuf in) {
                     wire.handover().retainFrame(0, in, in.readerIndex(), in.skipBytes(4).readerIndex());
                     wire.pauseReading();
-                    wire.handover().route("/", false, new ConnectionHandover.Login(ANN, 0, 0), Callback.then(() -> {
+                    wire.handover().route("/", new ConnectionHandover.Login(ANN, 0, 0), Callback.then(() -> {
                         forwardTo(sessions.apply(wire));
                         wire.resumeReading();
                     }, error -> {
@@ -212,7 +212,7 @@ class HandoverServiceIT {
         }
 
         @Override
-        public Location locate(String virtualHost, boolean link) {
+        public Location locate(String virtualHost) {
             return location.get();
         }
 

@@ -11,7 +11,6 @@ public enum BacklogCause {
     RATE_LIMIT("rate limit", "Raise max-dispatch-rate with 'sluicemq limit', or publish less."),
     NO_CONSUMER("no consumer", "Start a consumer. If none will return, delete the queue or give it a limit."),
     LINK("waiting for a link", "Check the state of the link, and run 'sluicemq why' on the receiving broker."),
-    OTHER_SHARD("remote consumers", "Run 'sluicemq why' with the queue's name to see the consumers on every shard."),
     SELECTORS("no selector matches",
             "Compare the selectors with the messages in 'sluicemq browse'. Add a consumer for them, or move them."),
     STALLED_CONSUMER("stalled consumer",

@@ -15,12 +15,10 @@ import org.jspecify.annotations.Nullable;
  * @param user the user who owns a subscription; otherwise null
  * @param ownerClientId the client ID of the {@code owner}; may be empty
  * @param ownerUserId the ID of the user of the {@code owner}; may be empty
- * @param shared whether every shard of its virtual host has a partition of it
  */
 public record QueueDescriptor(
         String virtualHost, QueueSpec spec, String owner, Ownership.Kind kind, @Nullable String user,
-        String ownerClientId, String ownerUserId,
-        boolean shared) {
+        String ownerClientId, String ownerUserId) {
 
     public String name() {
         return spec.name();

@@ -3,7 +3,6 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import io.sluicemq.api.bridge.BridgeAdmin;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
@@ -14,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** The admin API of the server process. Methods may block briefly, so do not call them on an event loop. */
 public interface ServerAdmin {
@@ -92,7 +92,7 @@ public interface ServerAdmin {
      * @throws IllegalArgumentException if the name is invalid
      * @throws IllegalStateException if there are too many virtual hosts, or the change cannot be stored
      */
-    boolean putVirtualHost(AdminCaller caller, String name, VirtualHostMetadata metadata, PlacementRequest placement);
+    boolean putVirtualHost(AdminCaller caller, String name, VirtualHostMetadata metadata, @Nullable String shard);
 
     /**
      * Closes a virtual host's connections and deletes it with its messages, limits and permissions. Returns whether it

@@ -24,18 +24,14 @@ public record BridgeConsumerSpec(
         long maxMessageBytes,
         boolean numbered) {
 
-    /** Followed by the peer's name, it identifies the link to another shard. No other link may use it. */
+    /** Recovery takes a link with this prefix for the mark of a partitioned virtual host. No link may use it. */
     public static final String SHARD_PREFIX = "amq.shard.";
 
     /** Recovery takes a link with this prefix for the mark of an unsupported data directory. No link may use it. */
     public static final String COPY_PREFIX = "amq.copies.";
 
-    /** Returns whether a bridge or federation with this name would be taken for a part of the shards. */
+    /** Returns whether a bridge or federation with this name would make its data directory unusable. */
     public static boolean isReserved(String name) {
         return name.startsWith(SHARD_PREFIX) || name.startsWith(COPY_PREFIX);
-    }
-
-    public boolean isBetweenShards() {
-        return link.startsWith(SHARD_PREFIX);
     }
 }

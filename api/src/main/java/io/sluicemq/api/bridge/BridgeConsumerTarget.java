@@ -10,7 +10,4 @@ public interface BridgeConsumerTarget extends ConsumerTarget {
 
     /** The consumer has begun to skip messages that came from the peer or have reached the hop limit. */
     default void onExcludedByPath() {}
-
-    /** Reports when a partition's oldest message became ready, in epoch milliseconds; the maximum if none waits. */
-    default void onOldestMessage(long readyMillis) {}
 }

@@ -31,12 +31,6 @@ public interface BridgeOperations {
     /** Reports the demand of present and future queues, except exclusive, temporary and subscription queues. */
     Watch watch(QueueWatchSpec spec, QueueListener listener);
 
-    /** Like {@link #watch}, for the shared queues that are selected later. The specification's names are ignored. */
-    Selection watchSelected(QueueWatchSpec spec, QueueListener listener);
-
-    /** Reports the shared queues that offer messages to other shards, initially and after each change. */
-    Watch watchSupply(SupplyListener listener);
-
     /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
     void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target, Callback<BridgeConsumerHandle> callback);
 
@@ -72,15 +66,6 @@ public interface BridgeOperations {
         void onDemand(String queue, QueueDemand demand);
 
         void onRemoved(String queue);
-    }
-
-    interface SupplyListener {
-        void onSupply(String queue, boolean offered);
-    }
-
-    interface Selection extends Watch {
-        /** Adds or removes a name, whose queue need not exist. A removed queue is reported as deleted. */
-        void select(String queue, boolean selected);
     }
 
     interface Watch {

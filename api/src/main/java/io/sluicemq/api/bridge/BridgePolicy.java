@@ -26,17 +26,11 @@ public record BridgePolicy(
     public enum Mode {
         BRIDGE_ALWAYS,
         BRIDGE_ON_DEMAND,
-        FEDERATION,
-        /** The data connection between two shards, which is not configured as an entry. */
-        SHARD;
+        FEDERATION;
 
-        /** Returns {@code bridge}, {@code federation} or {@code shard}. */
+        /** Returns {@code bridge} or {@code federation}. */
         public String kind() {
-            return switch (this) {
-                case BRIDGE_ALWAYS, BRIDGE_ON_DEMAND -> "bridge";
-                case FEDERATION -> "federation";
-                case SHARD -> "shard";
-            };
+            return this == FEDERATION ? "federation" : "bridge";
         }
     }
 

@@ -76,11 +76,6 @@ public record BridgeQueueSpec(
         return pattern == null;
     }
 
-    /** Returns whether the queue is deleted when its connection ends. A shard's replies wait for the next one. */
-    public boolean endsWithConnection() {
-        return isForReplies() && !always;
-    }
-
     /** Returns whether the pattern has a wildcard. */
     public boolean hasSeveralTopics() {
         return pattern != null && WildcardPattern.hasWildcardCharacter(pattern);

@@ -40,12 +40,6 @@ public interface InboundStream {
     }
 
     /**
-     * Stores the blocked messages, and those that are still in transit, even if they exceed the queue's limit. The
-     * caller must grant no further credit. Idempotent.
-     */
-    default void overdrawRemaining() {}
-
-    /**
      * Publishes a message and spends one message of the producer's credit. The caller seals the completion, which fails
      * only if the message was not stored. After a failure all later messages of a named stream fail too.
      *

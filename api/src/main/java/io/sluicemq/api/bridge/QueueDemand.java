@@ -11,16 +11,9 @@ import java.util.List;
  * @param consumed the number of messages dispatched to them since the watch began
  * @param ready the ready messages, without those that all consumers have examined and not matched
  * @param upstreams the number of watches with {@link QueueWatchSpec.Detail#CAPACITY} that see demand
- * @param lastReadyMillis for a partition, when the message that was dispatched last had become ready; otherwise 0
  */
 public record QueueDemand(
-        boolean durable, List<DemandSource> sources, long freeCredit, long consumed, long ready, int upstreams,
-        long lastReadyMillis) {
-
-    public QueueDemand(
-            boolean durable, List<DemandSource> sources, long freeCredit, long consumed, long ready, int upstreams) {
-        this(durable, sources, freeCredit, consumed, ready, upstreams, 0);
-    }
+        boolean durable, List<DemandSource> sources, long freeCredit, long consumed, long ready, int upstreams) {
 
     public boolean hasDemand() {
         return !sources.isEmpty();

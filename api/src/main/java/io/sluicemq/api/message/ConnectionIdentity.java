@@ -46,11 +46,6 @@ public interface ConnectionIdentity {
         return null;
     }
 
-    /** Returns whether this is the connection of another shard, whose consumers only stand for that shard's own. */
-    default boolean isShard() {
-        return false;
-    }
-
     /** Describes the connection in log lines, for example by its name, user, protocol and client product. */
     default String description() {
         return toString();

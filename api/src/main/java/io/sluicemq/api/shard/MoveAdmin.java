@@ -45,7 +45,7 @@ public interface MoveAdmin {
     /** Fails unless the move was open, in which case the virtual host stays on its shard. */
     CompletableFuture<?> cancelMove(String virtualHost);
 
-    /** Returns a move for each ordinary virtual host. The drain chooses each target again when its turn comes. */
+    /** Returns a move for each virtual host. The drain chooses each target again when its turn comes. */
     CompletableFuture<List<Preview>> previewDrain(String shard, boolean discardNonPersistent);
 
     /** Starts a drain, or makes it try its failed moves again. It is refused if any of its moves is. */

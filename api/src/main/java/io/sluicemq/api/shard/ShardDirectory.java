@@ -10,7 +10,7 @@ public interface ShardDirectory {
     /** Where a virtual host is served now. */
     sealed interface Location {
 
-        /** This shard serves the virtual host or a partition of it. */
+        /** This shard serves the virtual host . */
         record Here() implements Location {}
 
         /** @param urls the messaging listener of each node of that shard; never empty */
@@ -23,8 +23,7 @@ public interface ShardDirectory {
         record Unknown() implements Location {}
     }
 
-    /** @param link whether the client is another broker, which must reach the same partition every time */
-    Location locate(String virtualHost, boolean link);
+    Location locate(String virtualHost);
 
     /** Returns why this shard cannot resolve the names of virtual hosts, or null if it can. */
     @Nullable

@@ -141,7 +141,7 @@ public interface TopologyOperations {
 
         /**
          * Boolean argument that marks an auto-created queue. Redeclaring such a queue compares only the arguments that
-         * the new declaration specifies. A declaration with this argument matches any existing queue.
+         * the new declaration specifies. A declaration with this argument matches every existing queue.
          */
         public static final String AUTO_CREATED = "x-made-by-use";
 

@@ -42,11 +42,10 @@ public interface ConnectionHandover {
     /**
      * Finds the shard of a virtual host. The caller must pause reading unless the callback runs at once.
      *
-     * @param link whether the client is another broker
      * @param callback succeeds if this shard must open the virtual host. It is not called if the connection moves; the
      *     engine then receives {@link ProtocolEngine#closed}, and its unread input goes to the other shard.
      */
-    void route(String virtualHost, boolean link, Login login, Callback<@Nullable Void> callback);
+    void route(String virtualHost, Login login, Callback<@Nullable Void> callback);
 
     /** Returns whether another shard relays this connection. */
     boolean isRelayed();

@@ -47,8 +47,7 @@ final class AdminViewMapper {
         return new QueueDescriptor(
                 virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
                 proxy.ownership().kind(), proxy.ownership().user(),
-                queue.owner() instanceof ServerSession session ? session.clientId() : "", userIdOf(queue.owner()),
-                proxy.isShared());
+                queue.owner() instanceof ServerSession session ? session.clientId() : "", userIdOf(queue.owner()));
     }
 
     private static String userIdOf(@Nullable ConnectionIdentity connection) {

@@ -446,10 +446,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<TopologyDeclarations.Rejection>> declare(TopologyDeclarations declarations) {
         VirtualHost host = host(declarations.virtualHost());
-        if (host.partition().isPartitioned()) {
-            return host.partition().state().writer().change(declarations,
-                    TopologyDeclarations.of(host.name(), List.of()));
-        }
+
         return host.freeze().whileActive(
                 new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters)::apply);
     }

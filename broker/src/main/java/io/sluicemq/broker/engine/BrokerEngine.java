@@ -6,7 +6,6 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ManagementService;
-import io.sluicemq.api.admin.PartitionStore;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.BridgeOperations;
@@ -170,10 +169,6 @@ public final class BrokerEngine implements BridgeBroker {
         contexts[0].duplicateIds().addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
                 host.share(Resource.DUPLICATE_IDS), host.share(Resource.PRODUCER_SEQUENCES));
         hosts.put(host.name(), host);
-    }
-
-    public PartitionStore partitions() {
-        return new EnginePartitionStore(this, config, hosts);
     }
 
     /**

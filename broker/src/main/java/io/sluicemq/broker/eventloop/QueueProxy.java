@@ -10,7 +10,6 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -22,7 +21,6 @@ import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.routing.DeclaredQueue;
 import io.sluicemq.broker.routing.SelectiveTarget;
-import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -47,18 +45,6 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     /** Returns false for the stream of a history, which must not receive a client's message by its name. */
     public boolean isRoutable() {
         return queue.kind() != QueueKind.HISTORY;
-    }
-
-    /** Returns whether every shard of the virtual host has a partition of the queue. */
-    public boolean isShared() {
-        return isShared(spec(), queue.options(), ownership);
-    }
-
-    public static boolean isShared(QueueSpec spec, QueueOptions options, Ownership ownership) {
-        boolean ownSubscription = ownership.user() != null && spec.isNonDurableSubscription()
-                && !SubscriptionInfo.of(spec.arguments()).shared();
-        return !options.exclusive() && !options.deletedWithConnection() && !ownSubscription
-                && !ownership.is(Ownership.Kind.TEMPORARY) && !ownership.is(Ownership.Kind.INTERNAL);
     }
 
     /**

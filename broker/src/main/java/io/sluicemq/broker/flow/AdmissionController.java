@@ -111,9 +111,8 @@ public final class AdmissionController {
         rates = limits;
     }
 
-    /** Another partition has counted the messages of a shard already. */
     private @Nullable RatePermit newPermit() {
-        return rates != null && rates.isAnySet() && !client.isShard() ? new RatePermit(rates) : null;
+        return rates != null && rates.isAnySet() ? new RatePermit(rates) : null;
     }
 
     /** Returns a permit for no messages with the rate limits of a route, or null if that has none. */
@@ -406,11 +405,6 @@ public final class AdmissionController {
         List<BlockedRequest> all = List.copyOf(blockedRequests(key));
         all.forEach(blocked -> unblock(blocked, new ArrayDeque<>()));
         return all.stream().map(BlockedRequest::request).toList();
-    }
-
-    /** Repeats the admission of the requests with this key, which may now overdraw an account. */
-    public void retryBlocked(Object key) {
-        List.copyOf(blockedRequests(key)).forEach(BlockedRequest::retryNow);
     }
 
     public void cancel(Object key) {

@@ -255,21 +255,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         }
     }
 
-    void retryNow() {
-        if (ticket != null) {
-            leaveGate();
-            admission.retry(this, null);
-        }
-    }
-
     @Override
     public boolean alwaysBlocks() {
         return request.alwaysBlocks();
-    }
-
-    @Override
-    public boolean isShard() {
-        return admission.client().isShard();
     }
 
     /** Called when one account granted capacity but {@code full} has none. */

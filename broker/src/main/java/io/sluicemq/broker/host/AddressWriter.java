@@ -74,9 +74,6 @@ public final class AddressWriter {
         Set<RoutingType> types = typesAfter(spec, published.get());
         if (check(spec, host.name()) instanceof BrokerError invalid) {
             response.failed(home.loop(), invalid);
-        } else if (host.partition().checkDeclaration(session, Kind.ADDRESS, name,
-                !types.equals(before)) instanceof BrokerError refusal) {
-            response.failed(home.loop(), refusal);
         } else if (types.equals(before)) {
             home.whenDurable(() -> response.done(home.loop(), null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {

@@ -9,7 +9,6 @@ import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressSpec;
-import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -24,8 +23,6 @@ import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -65,21 +62,12 @@ public final class DeclarationPlan {
     private final List<PlannedChange> changes = new ArrayList<>();
     /** The resources that the declarations refer to, as they will be. */
     private RoutingTable<QueueSpec> planned = RoutingTable.withDefaults();
-    private final boolean partitioned;
     private int pending;
 
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
             TopologyDeclarations wanted, @Nullable VirtualHost host, String defaultQueueType,
             @Nullable Function<String, @Nullable MessageFilter> filters) {
-        this(wanted, host, defaultQueueType, filters, host != null && host.partition().isPartitioned());
-    }
-
-    /** @param partitioned whether to reject what the {@link PartitionRules} refuse */
-    public DeclarationPlan(
-            TopologyDeclarations wanted, @Nullable VirtualHost host, String defaultQueueType,
-            @Nullable Function<String, @Nullable MessageFilter> filters, boolean partitioned) {
-        this.partitioned = partitioned;
         this.host = host;
         this.hostName = wanted.virtualHost();
         this.existing = host == null ? RoutingTable.withDefaults() : host.table();
@@ -128,7 +116,6 @@ public final class DeclarationPlan {
     private @Nullable BrokerError plan(ExchangeSpec spec) {
         BrokerError error = TopologyErrors.check(spec, hostName);
         error = error != null ? error : ArgumentValidator.EXCHANGE.check(spec.name(), hostName, spec.arguments());
-        error = error == null && partitioned ? PartitionRules.checkShared(spec, hostName) : error;
         if (error != null) {
             return error;
         }
@@ -173,18 +160,9 @@ public final class DeclarationPlan {
                     : QueueRedeclarationCheck.mismatch(current, spec, hostName);
         } else if (planned.clashOf(spec) instanceof String clash) {
             return TopologyErrors.clash(Kind.QUEUE, name, hostName, clash);
-        } else if (partitioned && checkShared(spec, options) instanceof BrokerError refusal) {
-            return refusal;
         }
         return plan(declared, planned.addQueue(name, spec), Kind.QUEUE, name,
                 (owner, done) -> host().topology().declareQueue(owner, spec, options, crossLoop(done)));
-    }
-
-    private @Nullable BrokerError checkShared(QueueSpec spec, QueueOptions options) {
-        QueueSpec stored = QueueSettings.withCreationDefaults(
-                host == null ? AddressSettings.NONE : host.settings(), spec, options, Ownership.ORDINARY);
-        return PartitionRules.checkShared(
-                spec.name(), options.withArguments(spec, stored.arguments(), options.redelivery(), false), hostName);
     }
 
     private @Nullable BrokerError plan(BindingSpec spec) {
@@ -264,29 +242,6 @@ public final class DeclarationPlan {
 
     private <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<Object> done) {
         return new CrossLoopCallback<>(host().home().loop(), Callback.of(done::onSuccess, done::onFailure));
-    }
-
-    /** Also deletes resources, to which the declarations must not refer. */
-    public DeclarationPlan deleting(TopologyDeclarations removed) {
-        changes.addAll(0, removed.specs().stream()
-                .map(spec -> new PlannedChange(spec, (owner, done) -> delete(spec, owner, crossLoop(done))))
-                .toList());
-        return this;
-    }
-
-    private void delete(Object spec, QueueOwner owner, CrossLoopCallback<@Nullable Void> response) {
-        Loop home = host().home().loop();
-        switch (spec) {
-            case AddressSpec address -> host().topology().addresses().delete(address.name(), response);
-            case ExchangeSpec exchange -> host().topology().deleteExchange(exchange.name(), false, response);
-            case BindingSpec binding -> host().topology().unbind(owner, binding, response);
-            case QueueSpec queue when host().table().queue(queue.name()) instanceof QueueProxy proxy ->
-                proxy.run(home, () -> {
-                    proxy.queue().remove();
-                    proxy.whenDiscarded(() -> host().respondAfterRemoval(proxy.home().loop(), response, null));
-                });
-            default -> response.done(home, null);
-        }
     }
 
     /** Makes the changes durable, and completes with all rejections. Call once. */

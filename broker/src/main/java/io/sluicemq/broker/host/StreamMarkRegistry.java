@@ -3,7 +3,6 @@ package io.sluicemq.broker.host;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -91,9 +90,8 @@ public final class StreamMarkRegistry implements HostExtension {
             return;
         }
         if (!streams.containsKey(name)) {
-            // All shards share one user, and each has at most one stream per queue.
-            boolean fromShard = host.partition().isPartitioned() && user.equals(ShardNetwork.USER);
-            if (!fromShard && bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
+
+            if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
                 home.metrics().limitExceeded(
                         "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
                 response.failed(

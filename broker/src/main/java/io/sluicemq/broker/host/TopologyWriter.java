@@ -131,10 +131,7 @@ public final class TopologyWriter {
     // ---- exchanges and bindings
 
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        boolean isNew = published.get().exchange(spec.name()) == null;
-        if (!refuse(host.partition().checkDeclaration(session, Kind.EXCHANGE, spec.name(), isNew), response)) {
-            declareExchange(session, spec, Ownership.ORDINARY, response);
-        }
+        declareExchange(session, spec, Ownership.ORDINARY, response);
     }
 
     /** Creates a fanout exchange that the session owns. Fails if the name is in use. */
@@ -220,9 +217,6 @@ public final class TopologyWriter {
         }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
         boolean isNew = outcome instanceof RoutingTableUpdateResult.Applied;
-        if (refuse(host.partition().checkBinding(session, spec, isNew), response)) {
-            return;
-        }
         TopologyRecord record =
                 isDurable(published.get(), binding) ? Bound.of(host.name(), effective, session.principal().id()) : null;
         if (isNew && record != null && !chargeReserve(session, record::encode, response)) {
@@ -284,13 +278,6 @@ public final class TopologyWriter {
         return queue != null
                 && queue.queue().isJournaled()
                 && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
-    }
-
-    /** Returns the effect that {@link #unbind} would have. */
-    public RoutingTableUpdateResult<QueueProxy> withoutBinding(BindingSpec spec) {
-        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
-        return published.get()
-                .unbind(BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue())));
     }
 
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
@@ -426,13 +413,9 @@ public final class TopologyWriter {
             }
             QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
             QueueOptions effective = options.withArguments(named, stored.arguments(), options.redelivery(), false);
-            if (!refuse(host.partition().checkNewQueue(session, stored, ownership, effective, bound), response)) {
-                host.deadLetterQueues().createFor(named);
-                create(session, stored, ownership, effective, bound, response);
-            }
-            return;
-        }
-        if (refuse(host.partition().checkDeclaration(session, Kind.QUEUE, name, false), response)) {
+
+            host.deadLetterQueues().createFor(named);
+            create(session, stored, ownership, effective, bound, response);
             return;
         }
         Queue queue = existing.queue();

@@ -98,7 +98,6 @@ public final class VirtualHost implements RoutingView {
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
     private boolean journalFull;
     private final ConcurrentCounter queueIds;
-    private final PartitionRules partition = new PartitionRules(this);
     private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
     private final SnapshotRef<@Nullable CapacityAccount> account;
 
@@ -286,10 +285,6 @@ public final class VirtualHost implements RoutingView {
     /** Identifies this virtual host to linked brokers. */
     public String nodeId() {
         return nodeId;
-    }
-
-    public PartitionRules partition() {
-        return partition;
     }
 
     public XaBranchRegistry xa() {

@@ -27,11 +27,6 @@ public abstract class StreamCompletion extends Completion {
      */
     public abstract boolean mayBeRejected();
 
-    /** Returns whether the message waits for capacity even under the fail and drop policies. */
-    public boolean alwaysBlocks() {
-        return false;
-    }
-
     /** The message was admitted and, if durable, appended. It is about to be passed to this number of queues. */
     public abstract void onStored(int queues);
 }

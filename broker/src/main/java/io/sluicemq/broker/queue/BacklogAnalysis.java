@@ -155,14 +155,11 @@ public final class BacklogAnalysis {
 
     private @Nullable Finding withoutConsumers() {
         List<QueueConsumer> links = queue.consumers().all().stream().filter(each -> each.linkRule() != null).toList();
-        if (links.stream().anyMatch(each -> !each.client().isShard()) || queue.kind() == QueueKind.LINK) {
+        if (!links.isEmpty() || queue.kind() == QueueKind.LINK) {
             return change.removed() > 0 && !isBehind()
                     ? null
                     : finding(BacklogCause.LINK, "the messages wait for a link to another broker", links);
-        } else if (!links.isEmpty()) {
-            return change.removed() > 0 && !isBehind()
-                    ? null
-                    : finding(BacklogCause.OTHER_SHARD, "the messages wait for consumers on other shards", List.of());
+
         } else if (queue.unacked().oldest() instanceof QueueEntry held
                 && held.consumer() instanceof QueueConsumer holder
                 && queue.unacked().size() > queue.ready().size()) {

@@ -19,7 +19,6 @@ import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.feature.link.queue.QueueBridges;
-import io.sluicemq.broker.feature.link.queue.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.RetainedTopics;
@@ -322,7 +321,7 @@ public final class Queue {
 
     public QueueStatus status() {
         parts.loop().assertCurrent();
-        return new QueueStatus(parts.name(), parts.ready().size(), parts.consumers().sizeWithoutShards());
+        return new QueueStatus(parts.name(), parts.ready().size(), parts.consumers().size());
     }
 
     /** May be called on any loop. */
@@ -504,7 +503,7 @@ public final class Queue {
         if (parts.isRemoved()) {
             return new BrokerError.NotFound(Kind.QUEUE, parts.name(), parts.account().virtualHost());
         }
-        if (ifUnused && parts.consumers().sizeWithoutShards() > 0) {
+        if (ifUnused && parts.consumers().size() > 0) {
             return new BrokerError.InUse(Kind.QUEUE, parts.name(), parts.account().virtualHost());
         }
         if (ifEmpty && gauges.ready() + gauges.delayed() + gauges.pendingDeadLetters() > 0) {
@@ -532,26 +531,8 @@ public final class Queue {
     public QueueBridges bridges() {
         parts.loop().assertCurrent();
         if (parts.bridges() == null) {
-            parts.setBridges(new QueueBridges(parts, parts.dispatcher(), () -> parts.supply()));
+            parts.setBridges(new QueueBridges(parts, parts.dispatcher()));
         }
         return requireNonNull(parts.bridges());
-    }
-
-    /** Makes the queue a partition, or updates its state. Only the first listener is kept. */
-    public void trackSupply(boolean draining, boolean paused, SupplyTracker.Listener listener) {
-        parts.loop().assertCurrent();
-        if (parts.supply() == null) {
-            parts.setSupply(new SupplyTracker(parts, listener, parts.scheduled()::releaseEarly, () -> {
-                if (parts.bridges() != null) {
-                    parts.bridges().onSupplyChanged();
-                }
-            }));
-        }
-        requireNonNull(parts.supply()).update(draining, paused);
-    }
-
-    /** Returns whether this partition has a consumer of the link, or messages in doubt with it. */
-    public boolean transfersOver(String link) {
-        return parts.supply() != null && parts.bridges() != null && parts.bridges().hasStream(link);
     }
 }

@@ -83,9 +83,7 @@ public final class QueueConsumerOperations {
 
     /** Counts a consumer that was added (1) or removed (-1), and emits its event. */
     void count(QueueConsumer consumer, int delta) {
-        if (consumer.client().isShard()) {
-            return;
-        }
+
         queue.services().counters().add(Counter.CONSUMERS, delta);
         QueueSpec spec = queue.facade().spec();
         if (consumer.isAdmin()) {
@@ -102,7 +100,7 @@ public final class QueueConsumerOperations {
 
     /** Returns the events that announced the current consumers. */
     public Stream<BrokerEvent> creationEvents() {
-        return queue.consumers().all().stream().filter(each -> !each.isAdmin() && !each.client().isShard())
+        return queue.consumers().all().stream().filter(each -> !each.isAdmin())
                 .map(each -> event(Kind.CONSUMER_CREATED, each));
     }
 
@@ -113,7 +111,7 @@ public final class QueueConsumerOperations {
         fields.put(Field.CONSUMER_TAG, consumer.spec().tag());
         fields.put(Field.CONSUMER_COUNT, spec.routingType() == RoutingType.MULTICAST
                 ? (int) queue.services().topicConsumers().get(spec.address())
-                : queue.consumers().sizeWithoutShards());
+                : queue.consumers().size());
         MessageFilter filter = consumer.spec().filter() == null ? queue.options().filter() : consumer.spec().filter();
         if (filter != null) {
             fields.put(Field.SELECTOR, filter.text());
@@ -207,7 +205,7 @@ public final class QueueConsumerOperations {
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
         if (queue.bridges() != null && consumer.isLocal()) {
-            queue.bridges().demand().onDrain(consumer);
+            queue.bridges().demand().onDrain();
         }
         if (consumer.prefetchWindow() != null) {
             consumer.prefetchWindow().admitOneMore(); // the client would conclude that the queue is empty
@@ -295,7 +293,7 @@ public final class QueueConsumerOperations {
             return;
         }
         if (queue.bridges() != null && !receiver.isAdmin()) {
-            queue.bridges().demand().onGet(receiver);
+            queue.bridges().demand().onGet();
         }
         queue.dispatcher().get(receiver, ifEmpty);
     }

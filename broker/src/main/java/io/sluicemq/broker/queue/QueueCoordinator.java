@@ -16,7 +16,6 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.feature.link.queue.QueueBridges;
-import io.sluicemq.broker.feature.link.queue.SupplyTracker;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.traffic.TrafficSeries;
 import io.sluicemq.broker.queue.context.QueueCounters;
@@ -75,8 +74,6 @@ final class QueueCoordinator extends QueueState {
 
     /** Null until a bridge to another broker uses the queue. */
     private @Nullable QueueBridges bridges;
-    /** Null unless the queue is a partition on a shard. */
-    private @Nullable SupplyTracker supply;
 
     /** Null until an XA branch uses the queue. */
     private @Nullable PreparedMessages prepared;
@@ -192,15 +189,6 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Nullable
-    SupplyTracker supply() {
-        return supply;
-    }
-
-    void setSupply(@Nullable SupplyTracker supply) {
-        this.supply = supply;
-    }
-
-    @Nullable
     PreparedMessages prepared() {
         return prepared;
     }
@@ -273,16 +261,6 @@ final class QueueCoordinator extends QueueState {
             }
         }
         services().events().emit(kind, account().virtualHost(), name(), "", fields);
-    }
-
-    @Override
-    public boolean isPartition() {
-        return supply != null;
-    }
-
-    @Override
-    public int scheduledCount() {
-        return scheduled.size();
     }
 
     @Override
@@ -419,9 +397,6 @@ final class QueueCoordinator extends QueueState {
         observers().onDemandChanged();
         if (bridges != null) {
             bridges.demand().onChanged();
-        }
-        if (supply != null) {
-            supply.onChanged();
         }
     }
 

@@ -121,7 +121,7 @@ public final class QueueGauges {
         return new QueueStatistics(
                 queue.ready().size(), queue.ready().sizeBytes(), unsettled(), unsettledBytes(), delayed(),
                 delayedBytes(),
-                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers().sizeWithoutShards(),
+                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers().size(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
                 queue.consumerOperations().isPausedByOperator(),
                 queue.rates().sample(queue.loop().nanoTime()), queue.rates().enqueued(), queue.dequeue().removals());
@@ -155,7 +155,7 @@ public final class QueueGauges {
     public List<ConsumerSample> consumers() {
         queue.loop().assertCurrent();
         queue.slowConsumers().prepareSampling();
-        return queue.consumers().all().stream().filter(each -> !each.client().isShard()).map(this::sample).toList();
+        return queue.consumers().all().stream().map(this::sample).toList();
     }
 
     private ConsumerSample sample(QueueConsumer consumer) {

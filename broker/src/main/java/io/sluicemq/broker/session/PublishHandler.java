@@ -498,11 +498,6 @@ final class PublishHandler {
         }
 
         @Override
-        protected boolean alwaysBlocks() {
-            return publish.completion() instanceof StreamCompletion link && link.alwaysBlocks();
-        }
-
-        @Override
         protected void onBlocked(@Nullable CapacityAccount full) {
             blocked = true;
             publish.beginStep();

@@ -38,10 +38,6 @@ final class QueueLockHolder implements QueueLocks {
         if (error != null) {
             callback.onFailure(error);
         } else if (session.topology().accessibleQueue(name, callback) instanceof QueueProxy proxy) {
-            if (session.host().partition().checkExclusiveUse(proxy) instanceof BrokerError refusal) {
-                callback.onFailure(refusal);
-                return;
-            }
             names.add(name);
             session.runOn(proxy, callback, (queue, response) -> {
                 if (session.topology().checkLock(queue) instanceof BrokerError locked) {

@@ -19,7 +19,6 @@ import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
@@ -198,8 +197,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public XaSession openXa() {
-        return new ServerXaSession(host.xa(), producers, context, spec.user().id(), budget,
-                host.partition().checkFeature("XA transactions"));
+        return new ServerXaSession(host.xa(), producers, context, spec.user().id(), budget);
     }
 
     @Override
@@ -232,7 +230,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
         }
-        if (isLink()) {
+        if (parts.stream().anyMatch(BridgeOperations.class::isInstance)) {
             // A refusal would close the connection of all linked queues. The new channel's links are refused instead.
             budget.adjust(SessionBudget.CHANNEL_BYTES);
         } else if (budget.reserve(SessionBudget.CHANNEL_BYTES) instanceof BrokerError refusal) {
@@ -309,10 +307,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                     "access to vhost '" + host.name() + "' refused for user '" + spec.user().name() + "'");
             return null;
         }
-        if (!admin && !isShard() && host.partition().closeReason(isLink()) instanceof String reason) {
-            requestClose(reason);
-            return null;
-        }
+
         parts.forEach(HostExtension.SessionPart::accessChanged);
         topology().revokeRoutes(List.copyOf(ownedQueues), addresses.temporaryTopics());
         return consumers.count() == 0 ? null : consumers.snapshot();
@@ -333,10 +328,6 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     // ---- extensions
-
-    public boolean isLink() {
-        return parts.stream().anyMatch(BridgeOperations.class::isInstance);
-    }
 
     @Override
     public <T> T extension(Class<T> type) {
@@ -403,7 +394,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         }
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
-        SessionRegistry.connectionQuota(spec, host).release(1);
+ host.usage().connections().release(1);
         host.freeze().leave();
         releaseClientId(callback);
     }
@@ -500,11 +491,6 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                 : new ConnectionView(
                         spec.name(), host.name(), user(), principal().id(), spec.protocol(), spec.product(), clientId,
                         connectedMillis, consumers.count(), details, SessionWaits.of(this, details.waits()));
-    }
-
-    @Override
-    public boolean isShard() {
-        return spec.user().name().equals(ShardNetwork.USER);
     }
 
     @Override

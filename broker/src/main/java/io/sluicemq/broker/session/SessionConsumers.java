@@ -78,10 +78,10 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         QueueProxy proxy = session.topology().accessibleQueue(consumerSpec.queue(), callback);
-        boolean exclusive =
-                consumerSpec.exclusive() || consumerSpec.arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE);
-        if (proxy == null || exclusive && rejectIf(host.partition().checkExclusiveUse(proxy), callback)
-                || rejectIf(proxy.queue().consumers().check(consumerSpec, target), callback)) {
+
+        if (proxy == null
+                || rejectIf(proxy.queue().consumers().check(consumerSpec, target),
+                        callback)) {
             return;
         }
         if (rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {

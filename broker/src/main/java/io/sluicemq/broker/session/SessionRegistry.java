@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -155,13 +154,8 @@ public final class SessionRegistry {
                     "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
             return;
         }
-        if (host.partition()
-                .checkOpen(spec.listener() instanceof ServerSession.AdminListener) instanceof BrokerError closed) {
-            callback.onFailure(closed);
-            return;
-        }
         Quota userQuota = spec.user().usage().connections();
-        Quota hostQuota = connectionQuota(spec, host);
+        Quota hostQuota = host.usage().connections();
         if (!hostQuota.tryAcquire()) {
             callback.onFailure(
                     limitReached("connections", host.name(), host.name(), hostQuota.limit(), spec.name()));
@@ -191,11 +185,6 @@ public final class SessionRegistry {
             host.acquireClientId(
                     context.loop(), spec.identity(), spec.sole(), new CrossLoopCallback<>(context.loop(), acquired));
         }
-    }
-
-    /** The connections between shards neither use nor obey the limit of a virtual host. */
-    static Quota connectionQuota(SessionSpec spec, VirtualHost host) {
-        return (spec.user().name().equals(ShardNetwork.USER) ? spec.user().usage() : host.usage()).connections();
     }
 
     /** Opens a session for a client that has disconnected. It holds neither a quota nor its client ID. */

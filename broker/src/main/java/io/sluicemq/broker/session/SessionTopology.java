@@ -4,7 +4,6 @@ import static io.sluicemq.api.Callback.rejectIf;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.topology.AddressSpec;
@@ -19,11 +18,9 @@ import io.sluicemq.broker.host.QueueRedeclarationCheck;
 import io.sluicemq.broker.host.TopologyWriter;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
 import io.sluicemq.broker.settings.options.Conventions;
@@ -32,7 +29,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
@@ -63,25 +59,20 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void declareAddress(AddressSpec address, Callback<@Nullable Void> callback) {
-        add(address, authorizer.configureAddress(address.name()), callback,
+        define(authorizer.configureAddress(address.name()), callback,
                 (topology, response) -> topology.addresses().declare(session, address, response));
     }
 
     @Override
     public void deleteAddress(String name, Callback<@Nullable Void> callback) {
-        define(authorizer.configureAddress(name), callback, (topology, response) -> {
-            if (isPartitioned() && host.table().address(name) instanceof Address<?> found && !found.hasQueues()) {
-                removeEverywhere(found.toSpec(), BrokerError.Kind.ADDRESS, name, callback);
-            } else {
-                topology.addresses().delete(name, response);
-            }
-        });
+        define(authorizer.configureAddress(name), callback,
+                (topology, response) -> topology.addresses().delete(name, response));
     }
 
     @Override
     public void declareExchange(ExchangeSpec exchange, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.declareExchange(exchange), callback)) {
-            add(exchange, ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
+            define(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
                     callback,
                     (topology, response) -> topology.declareExchange(session, exchange, response));
         }
@@ -95,51 +86,6 @@ public final class SessionTopology implements TopologyOperations {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
             host.change(context.loop(), topology -> change.accept(topology, response));
         }
-    }
-
-    /** Like {@link #define}, but an administrator declares on every partition. */
-    private void add(
-            Object spec, @Nullable BrokerError refusal, Callback<@Nullable Void> callback,
-            BiConsumer<TopologyWriter, CrossLoopCallback<@Nullable Void>> change) {
-        if (refusal == null && isPartitioned() && session.isAdmin()) {
-            changeEverywhere(List.of(spec), List.of(), callback);
-        } else {
-            define(refusal, callback, change);
-        }
-    }
-
-    private boolean isPartitioned() {
-        return host.partition().isPartitioned();
-    }
-
-    /** An administrator also removes a declaration that this partition could not apply. */
-    private boolean changesAllPartitions(String exchange, RoutingTableUpdateResult<QueueProxy> removal) {
-        return !host.partition().isTemporaryTopic(exchange) && (removal instanceof RoutingTableUpdateResult.Applied
-                || removal instanceof RoutingTableUpdateResult.Unchanged && session.isAdmin());
-    }
-
-    /** May be called on any loop, as may the next method. */
-    private void removeEverywhere(Object spec, BrokerError.Kind kind, String name, Callback<@Nullable Void> callback) {
-        if (session.isAdmin()) {
-            changeEverywhere(List.of(), List.of(spec), callback);
-        } else {
-            context.loop().execute(() -> callback.onFailure(host.partition().refuseClient(kind, name, "deletions")));
-        }
-    }
-
-    private void changeEverywhere(List<?> added, List<?> removed, Callback<@Nullable Void> callback) {
-        var _ = host.partition().state().writer()
-                .change(TopologyDeclarations.of(host.name(), added), TopologyDeclarations.of(host.name(), removed))
-                .whenComplete((rejections, error) -> context.loop().execute(() -> {
-                    if (error != null) {
-                        Throwable cause = Objects.requireNonNullElse(error.getCause(), error);
-                        callback.onFailure(new BrokerError.Unavailable(String.valueOf(cause.getMessage())));
-                    } else if (rejections.isEmpty()) {
-                        callback.onSuccess(null);
-                    } else {
-                        callback.onFailure(rejections.getFirst().error());
-                    }
-                }));
     }
 
     @Override
@@ -174,28 +120,21 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, name));
         } else if (exchange == null) {
             callback.onFailure(host.noExchange(name));
-        } else if (!rejectIf(host.partition().checkVisible(BrokerError.Kind.EXCHANGE, name), callback)) {
+        } else {
             callback.onSuccess(exchange.spec().toDeclaration());
         }
     }
 
     @Override
     public void deleteExchange(String name, boolean ifUnused, Callback<@Nullable Void> callback) {
-        define(authorizer.deleteExchange(name), callback, (topology, response) -> {
-            if (isPartitioned() && changesAllPartitions(name, host.table().deleteExchange(name, ifUnused))) {
-                removeEverywhere(
-                        new ExchangeSpec(name, "", true, false, false, Map.of()), BrokerError.Kind.EXCHANGE, name,
-                        callback);
-            } else {
-                topology.deleteExchange(name, ifUnused, response);
-            }
-        });
+        define(authorizer.deleteExchange(name), callback,
+                (topology, response) -> topology.deleteExchange(name, ifUnused, response));
     }
 
     @Override
     public void bind(BindingSpec binding, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.bind(binding), callback)) {
-            add(binding, ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
+            define(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
                     this.<@Nullable Void>rechecking(Callback.then(() -> {
                         track(binding);
                         callback.onSuccess(null);
@@ -267,13 +206,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void unbind(BindingSpec binding, Callback<@Nullable Void> callback) {
-        define(authorizer.bind(binding), callback, (topology, response) -> {
-            if (isPartitioned() && changesAllPartitions(binding.source(), topology.withoutBinding(binding))) {
-                removeEverywhere(binding, BrokerError.Kind.EXCHANGE, binding.source(), callback);
-            } else {
-                topology.unbind(session, binding, response);
-            }
-        });
+        define(authorizer.bind(binding), callback, (topology, response) -> topology.unbind(session, binding, response));
     }
 
     @Override
@@ -356,12 +289,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         QueueSpec typed = host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name()));
-        if (isPartitioned() && session.isAdmin() && bound == null) {
-            changeEverywhere(List.of(typed), List.of(),
-                    Callback.then(() -> callback.onSuccess(new QueueStatus(queue.name(), 0, 0)), callback::onFailure));
-        } else {
-            declareAuthorized(typed, ownership, bound, callback);
-        }
+        declareAuthorized(typed, ownership, bound, callback);
     }
 
     public void declareAuthorized(QueueSpec queue, Ownership ownership, TopologyWriter.@Nullable InitialBinding bound,
@@ -397,7 +325,7 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(new BrokerError.Locked(name, host.name()));
             return null;
         }
-        return rejectIf(host.partition().checkVisible(BrokerError.Kind.QUEUE, name), callback) ? null : proxy;
+        return proxy;
     }
 
     /** A resource adapter consumes one non-durable subscription on several connections of its user. */
@@ -463,15 +391,7 @@ public final class SessionTopology implements TopologyOperations {
         if (rejectIf(gone ? host.noQueue(name) : authorizer.deleteQueue(name), callback)) {
             return;
         }
-        boolean partitioned = host.table().queue(name) instanceof QueueProxy found
-                ? host.partition().isPartitioned(found)
-                : isPartitioned() && session.isAdmin();
-        if (partitioned && session.isAdmin() && (ifUnused || ifEmpty)) {
-            callback.onFailure(host.partition().refuseConditionalDeletion(name));
-        } else if (partitioned) {
-            removeEverywhere(new QueueSpec(name, true, false, false, Map.of()), BrokerError.Kind.QUEUE, name,
-                    Callback.then(() -> callback.onSuccess(0L), callback::onFailure));
-        } else if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+        if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             session.runOn(proxy, callback, (queue, response) -> {
                 long messages = queue.gauges().ready();
                 BrokerError locked = checkLock(queue);
@@ -496,9 +416,6 @@ public final class SessionTopology implements TopologyOperations {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
-                } else if (host.partition().isPartitioned(proxy) && !session.isAdmin()) {
-                    response.failed(queue.loop(),
-                            host.partition().refuseClient(BrokerError.Kind.QUEUE, name, "purges"));
                 } else if (proxy.refuseIfStream("purging") instanceof BrokerError unsupported) {
                     response.failed(queue.loop(), unsupported);
                 } else {

@@ -36,8 +36,6 @@ public final class ServerXaSession implements XaSession {
     private final LoopContext here;
     private final String user;
     private final ConnectionMemory memory;
-    /** Why no branch may start, or null. */
-    private final BrokerError.@Nullable NotAllowed unsupported;
     private final Map<XaId, XaParticipant> participants = new LinkedHashMap<>();
     /** The branches that this session is preparing, which may wait for capacity. */
     private final List<XaId> preparing = new ArrayList<>(0);
@@ -46,8 +44,7 @@ public final class ServerXaSession implements XaSession {
     private boolean closed;
 
     public ServerXaSession(XaBranchRegistry registry, LocalTransaction.Owner owner, LoopContext here, String user,
-            ConnectionMemory memory, BrokerError.@Nullable NotAllowed unsupported) {
-        this.unsupported = unsupported;
+            ConnectionMemory memory) {
         this.memory = memory;
         this.registry = registry;
         this.owner = owner;
@@ -73,9 +70,6 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
-        if (isRefused(callback)) {
-            return;
-        }
         XaParticipant existing = participants.get(xid);
         if (existing == null && memory.reserve(PARTICIPANT_BYTES) instanceof BrokerError refusal) {
             reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, XaParticipant.describe(refusal)));
@@ -108,13 +102,6 @@ public final class ServerXaSession implements XaSession {
             participant.onEnded();
         }
         request(xid, callback, (branch, reply) -> reply.accept(branch.end(participant, mode)));
-    }
-
-    private boolean isRefused(Consumer<XaResult> callback) {
-        if (unsupported != null) {
-            reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, unsupported.reason()));
-        }
-        return unsupported != null;
     }
 
     private void dissociate(XaParticipant participant) {
@@ -215,9 +202,6 @@ public final class ServerXaSession implements XaSession {
     }
 
     private void prepare(XaId xid, boolean onePhase, Consumer<XaResult> callback) {
-        if (isRefused(callback)) {
-            return; // an OpenWire client does not wait for the result of its start
-        }
         preparing.add(xid);
         Consumer<XaResult> done = result -> {
             preparing.remove(xid);

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -14,6 +15,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
+import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Iterator;
@@ -350,7 +352,10 @@ final class TransactionBuffer {
 
     private static boolean outlivesConsumers(QueueProxy queue) {
         QueueSpec spec = queue.spec();
-        return queue.isShared() && spec.kind().isDeclaredByClients() && !spec.autoDelete()
+        QueueOptions options = queue.queue().options();
+        return !options.exclusive() && !options.deletedWithConnection()
+                && !queue.ownership().is(Ownership.Kind.TEMPORARY) && !queue.ownership().is(Ownership.Kind.INTERNAL)
+                && spec.kind().isDeclaredByClients() && !spec.autoDelete()
                 && spec.routingType() == RoutingType.ANYCAST;
     }
 

@@ -6,11 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.PolicyDefinition;
-import io.sluicemq.api.auth.UserAccess;
-import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -25,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The receiver's part of exactly-once forwarding. */
@@ -108,40 +104,6 @@ class InboundStreamTest {
         assertThat(local.texts()).containsExactly("m1", "m2");
         assertThat(blocked).extracting(each -> each.error != null).containsExactly(false, true, true);
         assertThat(broker.messageBytes()).isZero();
-    }
-
-    /** The stream of a shard stops while its messages wait for a full partition. */
-    private void stopsWithBlockedMessages(String name, int count) {
-        TestInboundStream stream = new TestInboundStream(client, name);
-        for (int number = 1; number <= count; number++) {
-            stream.publishes(number);
-        }
-        client.does(() -> stream.opened.result().overdrawRemaining());
-    }
-
-    @ParameterizedTest
-    @EnumSource(names = {"BLOCK", "FAIL", "DROP"})
-    void shouldStoreTheMessagesOfAStoppingShardAboveTheLimit(AddressFullPolicy policy) {
-        client.declaresDurable("q", Map.of());
-        limitToOneMessage(policy);
-        client = broker.connect(1, UserPrincipal.named(ShardNetwork.USER, UserAccess.ALL.withLink(true)));
-
-        stopsWithBlockedMessages("stream", 4);
-
-        assertThat(client.depth("q")).isEqualTo(4);
-    }
-
-    @ParameterizedTest
-    @EnumSource(names = {"FAIL", "DROP"})
-    void shouldBoundTheExcessOfSuccessiveShardStreamsWhoseCreditReservesNothing(AddressFullPolicy policy) {
-        client.declaresDurable("q", Map.of());
-        limitToOneMessage(policy);
-        client = broker.connect(1, UserPrincipal.named(ShardNetwork.USER, UserAccess.ALL.withLink(true)));
-
-        stopsWithBlockedMessages("first", 600);
-        stopsWithBlockedMessages("second", 600);
-
-        assertThat(client.depth("q")).isEqualTo(1001);
     }
 
     @ParameterizedTest

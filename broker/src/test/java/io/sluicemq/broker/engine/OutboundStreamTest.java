@@ -146,24 +146,6 @@ class OutboundStreamTest {
     }
 
     @Test
-    void shouldRequeueWhatIsInDoubtWithAShardWhoseDirectoryWasReplaced() {
-        fill(Map.of(), "in doubt");
-        linkToShard("lost").resolves(0).result();
-        crash(false);
-        TestLinkConsumer replaced = linkToShard("empty");
-
-        replaced.resolves(0).result();
-
-        assertThat(replaced.texts()).containsExactly("in doubt");
-        assertThat(replaced.delivery(0).redelivered()).isTrue();
-    }
-
-    private TestLinkConsumer linkToShard(String node) {
-        String link = BridgeConsumerSpec.SHARD_PREFIX + "b";
-        return new TestLinkConsumer(client, new BridgeConsumerSpec("q", link, node, List.of(), 1, null, 1000, true), 1);
-    }
-
-    @Test
     void shouldKeepAScheduledMessageInDoubt() {
         fill(Map.of());
         client.publishes(persistent("q", "a").notBefore(client.loop.currentTimeMillis() + 10));

@@ -57,9 +57,8 @@ export const POLICIES = {
 export function usageOf(each) {
     const {limits} = each;
     const shares = [];
-    const of = (used, perShard, unit) => {
-        if (perShard !== null && perShard !== undefined) {
-            const limit = perShard * (each.partitions ?? 1);
+    const of = (used, limit, unit) => {
+        if (limit !== null && limit !== undefined) {
             shares.push({share: limit === 0 ? 1 : used / limit, used, limit, unit});
         }
     };

@@ -2,7 +2,6 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -23,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The validated {@code shards} section, with the contents of its files, and the declarations of its options. */
 public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
-        Map<String, PlacementRequest> placements) {
+        Map<String, String> placements) {
 
     /** Failed logins never lock the other shards out, so the secret must withstand guessing. */
     private static final int MIN_SECRET_LENGTH = 16;
@@ -85,17 +84,13 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
     static final Option<List<String>> PLACED_ON = Option.of(
             "shards",
             OptionType.listOf(NAME.type()),
-            "Its shard, or the shards of its partitions. Defaults to the least loaded shard, or to all shards if it"
-                    + " is partitioned.")
+            "Its one shard. Defaults to the least loaded shard.")
             .example("a");
-    static final Option<Boolean> PARTITIONED = Option.of(
-            "partitioned", OptionType.BOOLEAN, "Whether each of the shards has a partition of every queue.")
-            .defaultsTo(false);
     static final ConfigSectionList PLACEMENTS = new ConfigSectionList(
             "placements",
             "Where virtual hosts are created. An entry does not move a virtual host that exists.",
             VIRTUAL_HOST,
-            new ConfigSection("PLACEMENT", "One virtual host.", VIRTUAL_HOST, PLACED_ON, PARTITIONED));
+            new ConfigSection("PLACEMENT", "One virtual host.", VIRTUAL_HOST, PLACED_ON));
     static final ConfigSection SHARDS = new ConfigSection(
             "shards",
             "If present, the broker or its cluster is one of several [shards](../guides/shards.md).",
@@ -134,7 +129,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
         }
         String secret = reader.secret(SECRET, SECRET_FILE);
         BridgeTlsConfig tls = reader.tls(section.section(BridgeConfigKeys.TLS));
-        Map<String, PlacementRequest> placements = placements(settings, names, problems);
+        Map<String, String> placements = placements(settings, names, problems);
         if (secret == null || !problems.isEmpty()) {
             throw new ConfigException(problems);
         }
@@ -143,9 +138,9 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
                 placements);
     }
 
-    private static Map<String, PlacementRequest> placements(
+    private static Map<String, String> placements(
             ConfigValues settings, List<String> members, List<ConfigProblem> problems) {
-        Map<String, PlacementRequest> placements = new LinkedHashMap<>();
+        Map<String, String> placements = new LinkedHashMap<>();
         List<String> virtualHosts = settings.get(ServerConfigKeys.VIRTUAL_HOSTS);
         for (ConfigValues entry : settings.section(SHARDS).list(PLACEMENTS)) {
             String name = entry.get(VIRTUAL_HOST);
@@ -157,10 +152,11 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
                         "has an unknown virtual host: " + VhostConfigKeys.hintForUnknown(name, virtualHosts));
             } else if (!members.containsAll(shards)) {
                 reader.report(PLACED_ON, "has the shards " + shards + ": expected names of members " + members);
-            } else if (shards.size() > 1 && !entry.get(PARTITIONED)) {
-                reader.report(PLACED_ON, "has several shards: expected one, or partitioned: true");
-            } else {
-                placements.put(name, new PlacementRequest(shards, entry.get(PARTITIONED)));
+            } else if (shards.size() > 1) {
+                reader.report(PLACED_ON,
+                        "has several shards: expected one. Use a virtual host on each shard, and federate their queues");
+            } else if (!shards.isEmpty()) {
+                placements.put(name, shards.getFirst());
             }
         }
         return placements;

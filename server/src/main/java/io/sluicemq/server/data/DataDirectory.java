@@ -37,7 +37,6 @@ import org.jspecify.annotations.Nullable;
  * admin.sock        the admin socket, while a broker runs
  * settings.json     virtual hosts, address settings and limits that were set at run time
  * catalog.json      a shard's name and its copy of the catalog
- * backup-set.txt    the backup set of a restored shard, until it has been compared with those of the others
  * history.json      recent events and blocking episodes of a single broker
  * users.yaml        users and password hashes; users.yaml.lock guards updates
  * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62

@@ -13,11 +13,9 @@ import io.sluicemq.store.JournalBackup;
 import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -30,20 +28,11 @@ public final class DataDirectoryBackup {
 
     private static final long PROGRESS_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** Lets a script back up small shards in turn without passing on the name of the set. */
-    private static final Duration MAX_IMPLICIT_AGE = Duration.ofMinutes(5);
-
-    private static final String NEW_SET = "new";
-
     private final Path data;
     private final Path target;
     private final PrintWriter out;
     private final PrintWriter err;
     private long nextProgressNanos = System.nanoTime();
-
-    /** The shards that exchange messages with this one, including itself, and its position in their backup set. */
-    private List<String> shards = List.of();
-    private BackupPositions.@Nullable Position position;
 
     private DataDirectoryBackup(Path data, Path target, PrintWriter out, PrintWriter err) {
         this.data = data;
@@ -61,16 +50,10 @@ public final class DataDirectoryBackup {
      */
     public static int run(
             Path data, Path target, @Nullable Path usersFile, boolean allowStale, PrintWriter out, PrintWriter err) {
-        return run(data, target, usersFile, allowStale, null, out, err);
-    }
-
-    /** @param set the backup set to join, {@code new} to start one, or null to join a recent one if there is any */
-    public static int run(Path data, Path target, @Nullable Path usersFile, boolean allowStale, @Nullable String set,
-            PrintWriter out, PrintWriter err) {
         DataDirectoryBackup backup = new DataDirectoryBackup(data, target, out, err);
         try {
             backup.checkArguments(usersFile);
-            return backup.syncMember(allowStale) && backup.joinSet(set, allowStale) && backup.copy(usersFile) ? 0 : 1;
+            return backup.syncMember(allowStale) && backup.copy(usersFile) ? 0 : 1;
         } catch (DataDirectoryException e) {
             err.println("sluicemq: " + e.getMessage());
             return 2;
@@ -117,52 +100,6 @@ public final class DataDirectoryBackup {
         return allowStale;
     }
 
-    /** Finds the position at which a shard with partitions is copied, and returns whether the backup may continue. */
-    private boolean joinSet(@Nullable String set, boolean allowStale) throws IOException, DataDirectoryException {
-        if (!(readShard() instanceof LocalShard shard
-                && shard.catalog().backupShards().contains(shard.name()))) {
-            if (set != null) {
-                throw new DataDirectoryException("--set needs a shard with partitions, and " + data + " has none");
-            }
-            return true;
-        }
-        shards = shard.catalog().backupShards();
-        BackupPositions.Position earlier = BackupPositions.next(data);
-        boolean starts = NEW_SET.equals(set);
-        if (set != null && !starts && (earlier == null || !earlier.set().equals(set))) {
-            err.println("sluicemq: this node has no position in backup set " + set
-                    + ", which was already copied, has expired or was replaced; start again with --set new");
-            return false;
-        }
-        String failure =
-                starts && earlier != null ? request("DELETE", BackupPositions.PATH + "/" + earlier.set()) : null;
-        failure = failure == null ? request("POST", BackupPositions.PATH) : failure;
-        position = failure == null ? BackupPositions.next(data) : null;
-        if (earlier != null && earlier.equals(position)) {
-            if (!starts) {
-                return acceptAge(earlier.set(), set != null);
-            }
-            position = null; // a former leader has kept it
-        }
-        if (position == null) {
-            err.println("sluicemq: this backup may lack or repeat messages that move between the shards "
-                    + String.join(", ", shards) + ": "
-                    + Objects.requireNonNullElse(failure, "this node is not the leader")
-                    + (allowStale ? "" : "; start all of them, or stop all and add --allow-stale"));
-        }
-        return position != null || allowStale;
-    }
-
-    /** Reports a position that precedes this command, and returns whether the backup may copy it. */
-    private boolean acceptAge(String set, boolean requested) throws IOException {
-        Duration age = BackupPositions.age(data);
-        boolean accepted = requested || age.compareTo(MAX_IMPLICIT_AGE) <= 0;
-        err.println("sluicemq: backup set " + set + " was started " + age.toSeconds()
-                + " s ago, and lacks the later messages of all virtual hosts"
-                + (accepted ? "" : "; add --set " + set + " to complete it, or --set new to start another"));
-        return accepted;
-    }
-
     /** Returns why the running broker has not served the request, or null. */
     private @Nullable String request(String method, String path) {
         try {
@@ -170,30 +107,6 @@ public final class DataDirectoryBackup {
             return response.isSuccess() ? null : response.reason();
         } catch (AdminSocketUnreachableException e) {
             return String.valueOf(e.getMessage());
-        }
-    }
-
-    private void copyJournal(Path journal) throws IOException {
-        if (!(position instanceof BackupPositions.Position fixed)) {
-            JournalBackup.copy(data.resolve(DataDirectory.JOURNAL_DIRECTORY), journal, this::onProgress);
-            return;
-        }
-        JournalBackup.copy(fixed.files(), journal, fixed.end(), this::onProgress);
-        if (!fixed.equals(BackupPositions.next(data))) {
-            throw new IOException(
-                    "backup set " + fixed.set() + " has expired or was replaced; back up all shards again");
-        }
-    }
-
-    private void releasePosition() throws IOException {
-        if (position instanceof BackupPositions.Position fixed) {
-            if (request("DELETE", BackupPositions.PATH + "/" + fixed.set()) instanceof String failure) {
-                throw new IOException("cannot release backup set " + fixed.set() + ": " + failure);
-            }
-            DurableFiles.replace(target.resolve(BackupPositions.SET_FILE),
-                    (fixed.set() + "\n").getBytes(StandardCharsets.UTF_8));
-            out.println("Backup set " + fixed.set() + " has the messages of that time. Back up each of the shards "
-                    + String.join(", ", shards) + " once, with --set " + fixed.set() + ", and restore them together.");
         }
     }
 
@@ -210,7 +123,7 @@ public final class DataDirectoryBackup {
             Files.setPosixFilePermissions(journal, PosixFilePermissions.fromString("rwx------"));
         }
         Optional<StoredSettings> settings = readSettings();
-        copyJournal(journal);
+        JournalBackup.copy(data.resolve(DataDirectory.JOURNAL_DIRECTORY), journal, this::onProgress);
         copySettings(settings);
         copyCatalog();
         boolean hasUsers = copyUsers(usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile);
@@ -221,7 +134,6 @@ public final class DataDirectoryBackup {
             err.println("sluicemq: the backup is corrupt; to salvage it, run 'sluicemq journal repair " + target + "'");
             return false;
         }
-        releasePosition();
         DataDirectory.writeFormat(target); // last, so that no broker starts on an incomplete backup
         DurableFiles.sync(Objects.requireNonNull(target.toAbsolutePath().getParent()));
         out.println("Backed up " + data + " to " + target + " and verified the copy"

@@ -2,7 +2,6 @@ package io.sluicemq.shard.catalog;
 
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.base.Bound;
@@ -15,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Everything that the shards share. One shard commits its changes, and the others store a copy. Immutable.
@@ -63,16 +63,6 @@ public record Catalog(
                 .toList();
     }
 
-    /** Returns the shards that exchange messages, and must therefore be backed up and restored together. */
-    public List<String> backupShards() {
-        return placements.values().stream()
-                .filter(placement -> placement.shards().size() > 1)
-                .flatMap(placement -> placement.shards().stream())
-                .distinct()
-                .sorted()
-                .toList();
-    }
-
     /** Returns the eligible shard with the fewest virtual hosts that is not draining; of several, the first. */
     public Optional<String> leastLoaded(Predicate<String> eligible) {
         return members.stream().filter(each -> !each.draining()).map(ShardList.Shard::name).filter(eligible)
@@ -82,42 +72,22 @@ public record Catalog(
     /**
      * Places a virtual host unless it has a placement.
      *
+     * @param requested the shard that the operator has chosen, or null
      * @param available the shards among which the least loaded one is chosen
      * @throws ShardRequestException if the request names an unknown or draining shard
      */
-    public Catalog place(String virtualHost, PlacementRequest request, Predicate<String> available) {
+    public Catalog place(String virtualHost, @Nullable String requested, Predicate<String> available) {
         if (placements.containsKey(virtualHost)) {
             return this;
         }
-        List<String> shards = request.shards();
-        for (String name : shards) {
-            if (member(name).draining()) {
-                throw new ShardRequestException("shard " + name + " is draining and takes no new virtual host");
-            }
+        if (requested != null && member(requested).draining()) {
+            throw new ShardRequestException("shard " + requested + " is draining and takes no new virtual host");
         }
-        if (shards.isEmpty()) {
-            shards = request.partitioned()
-                    ? memberNames().stream().filter(name -> !member(name).draining()).toList()
-                    : leastLoaded(available).stream().toList();
-        }
-        if (shards.isEmpty()) {
-            throw new ShardRequestException("every available shard is draining");
-        }
-        return withPlacement(virtualHost, Placement.create(nextEpoch(), shards, request.partitioned()));
-    }
-
-    /** Adds partitions after the existing ones, because links are pinned to the first. */
-    public Catalog addPartitions(String virtualHost, PlacementRequest request) {
-        if (!(placements.get(virtualHost) instanceof Placement placement && request.addsPartitionsTo(placement))) {
-            return this;
-        }
-        List<String> shards = new ArrayList<>(placement.shards());
-        for (String name : request.shards()) {
-            if (!shards.contains(name) && shards.add(name) && member(name).draining()) {
-                throw new ShardRequestException("shard " + name + " is draining and takes no new partition");
-            }
-        }
-        return withPlacement(virtualHost, placement.withShards(shards));
+        String chosen = requested != null
+                ? requested
+                : leastLoaded(available)
+                        .orElseThrow(() -> new ShardRequestException("every available shard is draining"));
+        return withPlacement(virtualHost, Placement.create(nextEpoch(), chosen));
     }
 
     public Catalog withPlacement(String virtualHost, Placement placement) {

@@ -1,7 +1,5 @@
 package io.sluicemq.shard.catalog;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardRequestException;
@@ -10,8 +8,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 
 /** The changes of the catalog that an operator requests; {@code ShardAdmin} has their contracts. Thread-safe. */
 public record CatalogOperations(CatalogReplica replica) {
@@ -33,19 +29,13 @@ public record CatalogOperations(CatalogReplica replica) {
             LocalShard target = new LocalShard(shard, true, false, false, status.copies(), catalog);
             Catalog next = catalog;
             for (String name : target.missing()) {
-                Placement lost = requireNonNull(catalog.placements().get(name));
-                if (lost.partitioned()) {
-                    next = next.withPlacement(
-                            name, lost.withPending(Stream.concat(lost.pending().stream(), Stream.of(shard)).toList()));
-                    continue;
-                }
                 candidates(catalog, name).forEach(other -> require(other.shard.equals(shard), "shard " + other.shard
                         + " has a copy of vhost '" + name + "': run 'sluicemq shard recover' first, which uses it"));
-                next = next.withPlacement(name, Placement.create(catalog.nextEpoch(), lost.shards(), false));
+                next = next.withPlacement(name, Placement.create(catalog.nextEpoch(), shard));
             }
             for (String name : target.stale()) {
                 if (catalog.placements().get(name) instanceof Placement placement
-                        && placement.shards().stream().allMatch(each -> requireRunning(each).holds(name, placement))) {
+                        && requireRunning(placement.shard()).holds(name, placement)) {
                     next = next.deleteCopiesBefore(name, placement.epoch());
                 }
             }
@@ -53,8 +43,7 @@ public record CatalogOperations(CatalogReplica replica) {
         });
     }
 
-    /** @param declarations completes the placements of the partitioned virtual hosts */
-    public CompletableFuture<Catalog> recover(boolean force, UnaryOperator<Catalog> declarations) {
+    public CompletableFuture<Catalog> recover(boolean force) {
         return replica.startGeneration(catalog -> {
             LocalShard own = replica.state();
             Map<String, ShardStatus> statuses = replica.statuses();
@@ -66,9 +55,6 @@ public record CatalogOperations(CatalogReplica replica) {
                     .filter(each -> !each.equals(catalog.shard()) && !statuses.containsKey(each)).toList();
             require(force || absent.isEmpty(), "the shards " + absent + " are not connected and may have a newer"
                     + " catalog: start them, or add --force if they are lost");
-            if (replica.restoreProblem() instanceof String problem) {
-                require(force, problem);
-            }
             // The new epochs must exceed those that the lost revisions have assigned.
             long highest = statuses.values().stream().flatMap(each -> each.copies().values().stream())
                     .mapToLong(copy -> Math.max(copy.epoch(), copy.move()))
@@ -79,7 +65,7 @@ public record CatalogOperations(CatalogReplica replica) {
                     .toList()) {
                 next = rebuild(next, name);
             }
-            return declarations.apply(next);
+            return next;
         });
     }
 
@@ -93,16 +79,12 @@ public record CatalogOperations(CatalogReplica replica) {
         boolean active = newest.state() == VirtualHostCopy.State.ACTIVE;
         Placement placement = catalog.placements().get(name);
         if (placement != null && !(active && newest.epoch() > placement.epoch())
-                && (placement.partitioned() || !placement.pending().isEmpty()
+                && (placement.pending()
                         || !(replica.statuses().get(placement.shard()) instanceof ShardStatus holder)
                         || holder.holds(name, placement))) {
             return catalog;
         }
-        // Only partitions are active on several shards with one epoch.
-        List<String> shards = active
-                ? candidates.stream().filter(each -> each.copy.equals(newest)).map(Candidate::shard).toList()
-                : List.of(candidates.getLast().shard);
-        return catalog.withPlacement(name, Placement.create(catalog.nextEpoch(), shards, shards.size() > 1));
+        return catalog.withPlacement(name, Placement.create(catalog.nextEpoch(), candidates.getLast().shard));
     }
 
     /** Returns the complete copies on the connected shards, the newest last. */

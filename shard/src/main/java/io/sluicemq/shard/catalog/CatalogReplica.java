@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.PlacementView;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
@@ -19,7 +18,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -66,11 +64,6 @@ public final class CatalogReplica implements PlacementView {
             return Map.of();
         }
 
-        /** See {@link ShardStatus#backupSet}. */
-        default String backupSet() {
-            return "";
-        }
-
         /** Adds the configured settings, users and virtual hosts to the first revision. */
         Catalog initialize(Catalog empty);
     }
@@ -88,8 +81,6 @@ public final class CatalogReplica implements PlacementView {
     private final List<Waiter> waiters = new ArrayList<>();
     /** The targets of the moves that were open at a restart. A restored catalog may have lost their commits. */
     private final Set<String> unheardTargets = new TreeSet<>();
-    /** The shards that have reported a backup set since this start. A shard stops reporting it once it serves. */
-    private final Set<String> restoredPeers = ConcurrentHashMap.newKeySet();
     private volatile LocalShard state;
     private volatile @Nullable LocalShard applied;
     private volatile Map<String, ShardStatus> statuses = Map.of();
@@ -123,9 +114,6 @@ public final class CatalogReplica implements PlacementView {
         network.serve(STATUS, (shard, body) -> submit(() -> {
             ShardStatus status = CatalogJson.decode(body, ShardStatus.class);
             peers.computeIfAbsent(shard, Peer::new).status = status;
-            if (!status.backupSet().isEmpty()) {
-                restoredPeers.add(shard);
-            }
             return EMPTY;
         }));
         network.addListener(new ShardNetwork.Listener() {
@@ -198,30 +186,6 @@ public final class CatalogReplica implements PlacementView {
         return status.confirmed() && own.joined()
                 ? null
                 : "the catalog on shard " + shard + " is starting, and has not reached all shards yet";
-    }
-
-    /** Returns why the backup set of this restored shard keeps it from serving, or null. */
-    public @Nullable String restoreProblem() {
-        return restoreProblem(statuses);
-    }
-
-    private @Nullable String restoreProblem(Map<String, ShardStatus> all) {
-        if (state.confirmed() || !(all.get(state.name()) instanceof ShardStatus own) || own.backupSet().isEmpty()) {
-            return null;
-        }
-        String subject = "shard " + state.name() + " is restored from backup set " + own.backupSet() + ", but shard ";
-        String advice = ": restore one set on all shards, or accept lost and repeated messages by deleting"
-                + " backup-set.txt and restarting";
-        for (String shard : state.catalog().backupShards()) {
-            if (!(all.get(shard) instanceof ShardStatus other)) {
-                return subject + shard + " is not connected" + advice;
-            } else if (!other.backupSet().isEmpty() && !other.backupSet().equals(own.backupSet())) {
-                return subject + shard + " from " + other.backupSet() + advice;
-            } else if (other.backupSet().isEmpty() && !restoredPeers.contains(shard)) {
-                return subject + shard + " is not restored" + advice;
-            }
-        }
-        return null;
     }
 
     private String disconnection(String shard) {
@@ -419,7 +383,7 @@ public final class CatalogReplica implements PlacementView {
                 applied instanceof LocalShard inEffect && inEffect.confirmed()
                         ? inEffect.catalog().revision()
                         : CatalogRevision.NONE,
-                state.confirmed(), state.catalogLost(), state.copies(), host.links(), host.backupSet(), failure));
+                state.confirmed(), state.catalogLost(), state.copies(), host.links(), failure));
         return Collections.unmodifiableMap(all);
     }
 
@@ -441,9 +405,6 @@ public final class CatalogReplica implements PlacementView {
             return;
         }
         Map<String, ShardStatus> all = collectStatuses();
-        if (restoreProblem(all) != null) {
-            return;
-        }
         boolean metAll = all.keySet().containsAll(state.catalog().memberNames());
         if (state.joined()) {
             if (metAll || (state.restarted() && all.values().stream().anyMatch(ShardStatus::confirmed))
@@ -453,7 +414,7 @@ public final class CatalogReplica implements PlacementView {
         } else if (metAll && state.holdsCatalog()) {
             Catalog first = state.catalog();
             for (String existing : state.copies().keySet()) {
-                first = first.place(existing, new PlacementRequest(List.of(state.name()), false), _ -> true);
+                first = first.place(existing, state.name(), _ -> true);
             }
             store(state.withCatalog(revise(host.initialize(first), 0), false).withConfirmed(true));
         }
@@ -472,10 +433,9 @@ public final class CatalogReplica implements PlacementView {
         Catalog next = state.catalog();
         for (Map.Entry<String, Placement> each : placements().entrySet()) {
             Placement placement = each.getValue();
-            List<String> pending = new ArrayList<>(placement.pending());
-            if (pending.removeIf(
-                    shard -> all.get(shard) instanceof ShardStatus status && status.holds(each.getKey(), placement))) {
-                next = next.withPlacement(each.getKey(), placement.withPending(pending));
+            if (placement.pending() && all.get(placement.shard()) instanceof ShardStatus status
+                    && status.holds(each.getKey(), placement)) {
+                next = next.withPlacement(each.getKey(), placement.asCreated());
             }
         }
         if (!next.equals(state.catalog())) {
@@ -581,7 +541,7 @@ public final class CatalogReplica implements PlacementView {
             List<String> lacking = new ArrayList<>();
             for (String shard : shards) {
                 ShardStatus status = statuses.get(shard);
-                boolean pending = placements().values().stream().anyMatch(each -> each.pending().contains(shard));
+                boolean pending = placements().values().stream().anyMatch(each -> each.isPendingOn(shard));
                 if (status != null && !pending && !revision.isAfter(status.applied())) {
                     continue;
                 }

@@ -89,9 +89,9 @@ public record LocalShard(
             return refusal();
         } else if (placement == null) {
             return subject + "is not in the catalog";
-        } else if (!placement.shards().contains(name)) {
-            return subject + "is on shard " + String.join(", ", placement.shards());
-        } else if (placement.pending().contains(name)) {
+        } else if (!placement.shard().equals(name)) {
+            return subject + "is on shard " + placement.shard();
+        } else if (placement.isPendingOn(name)) {
             return subject + "is being created on shard " + name;
         } else if (!(copies.get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy))) {
             return subject + "is missing from the data directory of shard " + name + ", which is empty or out of date:"
@@ -124,7 +124,7 @@ public record LocalShard(
     /** Returns the virtual hosts that the catalog places on this shard, but whose data it does not have. */
     public List<String> missing() {
         return catalog.placements().entrySet().stream()
-                .filter(each -> each.getValue().shards().contains(name) && !each.getValue().pending().contains(name))
+                .filter(each -> each.getValue().shard().equals(name) && !each.getValue().pending())
                 .filter(each -> !(copies.get(each.getKey()) instanceof VirtualHostCopy copy
                         && each.getValue().refersTo(copy)))
                 .map(Map.Entry::getKey)
@@ -152,7 +152,7 @@ public record LocalShard(
     public Map<String, Long> pending() {
         Map<String, Long> pending = new TreeMap<>();
         catalog.placements().forEach((virtualHost, placement) -> {
-            if (confirmed && placement.pending().contains(name)
+            if (confirmed && placement.isPendingOn(name)
                     && !(copies.get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy))) {
                 pending.put(virtualHost, placement.epoch());
             }

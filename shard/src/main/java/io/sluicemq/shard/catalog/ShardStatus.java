@@ -13,13 +13,12 @@ import org.jspecify.annotations.Nullable;
  * @param stored the revision of its copy of the catalog
  * @param applied the revision that is in effect on it
  * @param links the names of the bridges and federations in its configuration, by virtual host
- * @param backupSet the set from which it was restored, until it is confirmed; otherwise empty
  * @param failure why it cannot store or apply a revision, or null
  * @see LocalShard
  */
 public record ShardStatus(
         String catalogId, CatalogRevision stored, CatalogRevision applied, boolean confirmed, boolean catalogLost,
-        Map<String, VirtualHostCopy> copies, Map<String, List<String>> links, String backupSet,
+        Map<String, VirtualHostCopy> copies, Map<String, List<String>> links,
         @Nullable String failure) {
 
     /** Whether the shard has the complete copy that the placement refers to. */

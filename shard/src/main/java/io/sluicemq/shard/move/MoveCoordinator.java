@@ -214,7 +214,7 @@ public final class MoveCoordinator {
 
     /** Activates or deletes a copy whose move has ended. */
     private void resolve(String name, Placement placement, VirtualHostCopy copy) {
-        if (placement.shards().contains(self)) {
+        if (placement.shard().equals(self)) {
             if (placement.refersTo(copy)) {
                 step(name, () -> store.activate(name, placement.epoch()));
             }

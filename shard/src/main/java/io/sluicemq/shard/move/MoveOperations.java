@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -32,13 +31,10 @@ public final class MoveOperations implements MoveAdmin {
 
     private final MoveCoordinator coordinator;
     private final CatalogReplica replica;
-    private final Function<String, CompletableFuture<List<String>>> partitions;
 
-    /** @param partitions describes what the partitions of a draining shard still hold */
-    public MoveOperations(MoveCoordinator coordinator, Function<String, CompletableFuture<List<String>>> partitions) {
+    public MoveOperations(MoveCoordinator coordinator) {
         this.coordinator = coordinator;
         this.replica = coordinator.replica();
-        this.partitions = partitions;
     }
 
     private CompletableFuture<Catalog> catalog() {
@@ -132,7 +128,7 @@ public final class MoveOperations implements MoveAdmin {
 
     // ---- drains
 
-    /** Marks the shard as draining and queues its ordinary virtual hosts. */
+    /** Marks the shard as draining and queues its virtual hosts. */
     private static Catalog beginDrain(Catalog catalog, String shard, boolean discard) {
         Catalog draining = catalog.withDraining(shard, true);
         String prefix = "cannot drain shard " + shard + ": ";
@@ -142,14 +138,11 @@ public final class MoveOperations implements MoveAdmin {
         Catalog next = draining;
         for (String name : catalog.virtualHostsOn(shard)) {
             Placement placement = MoveRules.placement(catalog, name);
-            if (!placement.shards().contains(shard)) {
+            if (!placement.shard().equals(shard)) {
                 throw new ShardRequestException(prefix + "vhost '" + name + "' is moving to it");
-            } else if (!placement.partitioned()) {
-                next = next.withPlacement(name, placement.withMoveFailure("")
-                        .withDrain(discard ? Placement.Drain.QUEUED_DISCARDING : Placement.Drain.QUEUED));
-            } else if (placement.shards().stream().allMatch(each -> draining.member(each).draining())) {
-                throw new ShardRequestException(prefix + "it has the last partition of vhost '" + name + "'");
             }
+            next = next.withPlacement(name, placement.withMoveFailure("")
+                    .withDrain(discard ? Placement.Drain.QUEUED_DISCARDING : Placement.Drain.QUEUED));
         }
         return next;
     }
@@ -162,7 +155,7 @@ public final class MoveOperations implements MoveAdmin {
             CompletableFuture<?> measured = completedFuture(previews);
             for (String name : catalog.virtualHostsOn(shard)) {
                 Placement placement = MoveRules.placement(catalog, name);
-                if (!placement.partitioned() && placement.move() == null) {
+                if (placement.move() == null) {
                     String target = MoveRules.chooseTarget(planned, name, replica.statuses()).orElse(null);
                     measured = measured.thenCompose(_ -> preview(catalog, name, target, discard))
                             .thenAccept(previews::add);
@@ -195,10 +188,6 @@ public final class MoveOperations implements MoveAdmin {
                 described = described.thenCompose(_ -> describe(catalog, name))
                         .thenAccept(text -> remaining.add("vhost '" + name + "' " + text));
             }
-            if (placements.stream().anyMatch(Placement::partitioned)) {
-                described = described.thenCompose(_ -> partitions.apply(shard)).handle((obstacles, error) -> remaining
-                        .addAll(error == null ? obstacles : List.of(MoveFailure.of(shard, error).reason())));
-            }
             return described.thenApply(_ -> {
                 if (catalog.shard().equals(shard)) {
                     remaining.add("the catalog, which moves last");
@@ -213,15 +202,13 @@ public final class MoveOperations implements MoveAdmin {
     }
 
     private static boolean isLeftBehind(Placement placement) {
-        return !placement.partitioned() && placement.move() == null && placement.drain() == Placement.Drain.NONE;
+        return placement.move() == null && placement.drain() == Placement.Drain.NONE;
     }
 
     private CompletableFuture<String> describe(Catalog catalog, String name) {
         Placement placement = MoveRules.placement(catalog, name);
         Map<String, ShardStatus> statuses = replica.statuses();
-        if (placement.partitioned()) {
-            return completedFuture("has a partition here");
-        } else if (placement.move() != null) {
+        if (placement.move() != null) {
             return status(name, placement).thenApply(status -> "is moving to shard " + status.target() + ": "
                     + status.reason()
                     + (status.totalBytes() == 0 ? "" : ", " + 100 * status.copiedBytes() / status.totalBytes() + "%"));

@@ -31,13 +31,11 @@ final class MoveRules {
 
     /** Returns why a virtual host cannot leave its shard now, or null. */
     static @Nullable String sourceRefusal(String name, Placement placement, Map<String, ShardStatus> statuses) {
-        if (placement.partitioned()) {
-            return "it is partitioned; drain a shard to remove its partition";
-        } else if (placement.move() instanceof Placement.Move move) {
+        if (placement.move() instanceof Placement.Move move) {
             return "it is already moving to shard " + move.target();
         } else if (!(statuses.get(placement.shard()) instanceof ShardStatus source && source.confirmed())) {
             return "shard " + placement.shard() + " is unavailable";
-        } else if (!placement.pending().isEmpty() || !source.holds(name, placement)) {
+        } else if (placement.pending() || !source.holds(name, placement)) {
             return "shard " + placement.shard() + " does not have its data";
         }
         return null;

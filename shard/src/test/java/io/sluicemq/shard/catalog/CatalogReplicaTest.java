@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import java.util.ArrayDeque;
@@ -91,7 +90,7 @@ class CatalogReplicaTest {
         nodes.get("b").copies.clear();
         at("b").onCopiesChanged();
         await(at("a").update(
-                catalog -> catalog.withPlacement(HOST, Placement.create(catalog.nextEpoch(), List.of("c"), false))));
+                catalog -> catalog.withPlacement(HOST, Placement.create(catalog.nextEpoch(), "c"))));
         assertThat(holders()).containsExactly("c");
     }
 
@@ -139,7 +138,7 @@ class CatalogReplicaTest {
         moveToC();
 
         start("b", before);
-        await(operations("a").recover(false, catalog -> catalog));
+        await(operations("a").recover(false));
         assertThat(at("b").state().stale()).containsExactly(HOST);
 
         await(operations("a").accept("b"));
@@ -159,7 +158,7 @@ class CatalogReplicaTest {
         assertThatThrownBy(() -> await(operations("a").accept("c"))).hasMessageContaining("shard b has a copy");
         assertThat(holders()).isEmpty();
 
-        await(operations("a").recover(false, catalog -> catalog));
+        await(operations("a").recover(false));
         assertThat(holders()).containsExactly("b");
     }
 
@@ -178,7 +177,7 @@ class CatalogReplicaTest {
 
     @Test
     void shouldNotCreateAVirtualHostAgainUntilItsFormerHolderHasDeletedIt() {
-        PlacementRequest onC = new PlacementRequest(List.of("c"), false);
+        String onC = "c";
         Runnable create = () -> await(at("c").update(catalog -> catalog.place(HOST, onC, _ -> true)));
         Backup ofB = snapshot("b");
         nodes.get("b").diskFull = true;
@@ -244,7 +243,7 @@ class CatalogReplicaTest {
 
         assertThatThrownBy(() -> await(at("a").update(catalog -> catalog.withUsers("eve"))))
                 .hasMessageContaining("sluicemq shard recover");
-        await(operations("a").recover(false, catalog -> catalog));
+        await(operations("a").recover(false));
         assertThat(at("b").unavailable()).isNull();
     }
 
@@ -330,7 +329,7 @@ class CatalogReplicaTest {
 
         @Override
         public Catalog initialize(Catalog empty) {
-            return empty.place(HOST, new PlacementRequest(List.of("b"), false), _ -> true);
+            return empty.place(HOST, "b", _ -> true);
         }
     }
 }

@@ -55,7 +55,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
     /** Further top-level keys, which the next start or reload writes. */
     public String yaml = "";
 
-    /** The entries of {@code shards.placements}, such as <code>{virtual-host: /, partitioned: true}</code>. */
+    /** The entries of {@code shards.placements}, such as <code>{virtual-host: /, shards: a}</code>. */
     public String placements = "";
 
     /** Starts nothing. */
@@ -173,7 +173,7 @@ public final class ShardedBrokers implements BrokerUnderTest {
             assertThat(catalog(name).applied()).isEqualTo(state);
             if (running.keySet().containsAll(members)) {
                 assertThat(statuses.values()).allMatch(ShardStatus::confirmed);
-                assertThat(state.catalog().placements().values()).allMatch(each -> each.pending().isEmpty());
+                assertThat(state.catalog().placements().values()).noneMatch(each -> each.pending());
             }
         }));
     }

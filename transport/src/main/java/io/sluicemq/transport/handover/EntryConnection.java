@@ -86,17 +86,17 @@ final class EntryConnection extends ShardConnection {
     }
 
     @Override
-    public void route(String virtualHost, boolean link, Login login, Callback<@Nullable Void> callback) {
+    public void route(String virtualHost, Login login, Callback<@Nullable Void> callback) {
         if (login.user().name().equals(ShardNetwork.USER)) {
             endHandshake();
-            callback.onSuccess(null); // a shard dials the partition that it wants
+            routeAgain(virtualHost, callback); // a link of another shard finds the holder by itself
         } else if (service.directory.refusal() instanceof String reason) {
             // Waiting would not help: the protocol may already have replaced an unknown name by the default.
             callback.onFailure(new BrokerError.Unavailable(reason));
         } else if (frames == null) {
-            routeAgain(virtualHost, link, callback);
+            routeAgain(virtualHost, callback);
         } else {
-            new Routing(virtualHost, link, login, callback).locate();
+            new Routing(virtualHost, login, callback).locate();
         }
     }
 
@@ -144,20 +144,18 @@ final class EntryConnection extends ShardConnection {
     private final class Routing {
 
         private final String virtualHost;
-        private final boolean link;
         private final Login login;
         private final Callback<@Nullable Void> callback;
         private final long deadline = loop().nanoTime() + MAX_WAIT_NANOS;
 
-        Routing(String virtualHost, boolean link, Login login, Callback<@Nullable Void> callback) {
+        Routing(String virtualHost, Login login, Callback<@Nullable Void> callback) {
             this.virtualHost = virtualHost;
-            this.link = link;
             this.login = login;
             this.callback = callback;
         }
 
         void locate() {
-            switch (service.directory.locate(virtualHost, link)) {
+            switch (service.directory.locate(virtualHost)) {
                 case Location.Here _ -> {
                     endHandshake();
                     callback.onSuccess(null);

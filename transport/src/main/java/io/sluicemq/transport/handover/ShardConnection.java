@@ -28,8 +28,8 @@ abstract class ShardConnection extends ForwardingEngine implements LayeredConnec
     }
 
     /** Routes a further login on a socket that this shard already serves, and that therefore stays here. */
-    final void routeAgain(String virtualHost, boolean link, Callback<@Nullable Void> callback) {
-        switch (service.directory.locate(virtualHost, link)) {
+    final void routeAgain(String virtualHost, Callback<@Nullable Void> callback) {
+        switch (service.directory.locate(virtualHost)) {
             case Location.Here _ -> callback.onSuccess(null);
             case Location.Unknown _ -> callback.onFailure(notFound(virtualHost));
             case Location.Unavailable(String reason) -> callback.onFailure(unavailable(virtualHost, reason));

@@ -197,14 +197,14 @@ final class TargetConnection extends ShardConnection implements HandoverService.
     }
 
     @Override
-    public void route(String virtualHost, boolean link, Login login, Callback<@Nullable Void> callback) {
+    public void route(String virtualHost, Login login, Callback<@Nullable Void> callback) {
         if (replay == null) {
-            routeAgain(virtualHost, link, callback);
+            routeAgain(virtualHost, callback);
         } else if (!virtualHost.equals(replay.virtualHost())) {
             // The protocol may try another spelling. Otherwise the shards have resolved the client's name differently.
             callback.onFailure(notFound(virtualHost));
         } else {
-            switch (service.directory.locate(virtualHost, link)) {
+            switch (service.directory.locate(virtualHost)) {
                 case Location.Here _ -> {
                     accept();
                     callback.onSuccess(null);

@@ -31,9 +31,6 @@ public enum HistoryEventKind {
     /** The reason of an {@link #ENQUEUED} event whose message does not survive a restart. */
     public static final String TRANSIENT = "transient";
 
-    /** The reason of a {@link #REMOVED} event whose message continues in another partition of its queue. */
-    public static final String TRANSFERRED = "transferred";
-
     /** Returns whether the event has a route and the IDs that the producer has set. */
     public boolean isSend() {
         return this == SENT || this == DEAD_LETTERED || this == REPLAYED;

@@ -145,9 +145,7 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
         if (!traced || reason == RemovalReason.PURGED || (reason == RemovalReason.QUEUE_DELETED && entry.isReady())) {
             return; // see onCleared
         }
-        boolean transferred =
-                reason == RemovalReason.ACKNOWLEDGED && entry.consumer() != null && entry.consumer().client().isShard();
-        String label = transferred ? HistoryEventKind.TRANSFERRED : requireNonNull(LABELS.get(reason));
+        String label = requireNonNull(LABELS.get(reason));
         if (entry.queuedMessage().isUnread()) {
             recordUnread(entry.position(), entry.queuedMessage().sizeBytes(), HistoryEventKind.REMOVED, label);
         } else {

@@ -76,8 +76,6 @@ public final class ReplaySelection {
                 transients.set(number, false);
                 if (selects(event, reason)) {
                     selected.set(number, true);
-                } else if (reason.equals(HistoryEventKind.TRANSFERRED)) {
-                    selected.set(number, false); // the other partition replays it
                 }
             }
             case CLEARED -> {

@@ -95,7 +95,7 @@ final class BridgeQueue {
                 ? Map.of(BridgeQueueSpec.ARGUMENT, spec().link())
                 : Map.of(BridgeQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
         QueueSpec queue =
-                new QueueSpec(name, !spec().isForReplies(), spec().endsWithConnection(), false, arguments,
+                new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments,
                         QueueKind.LINK);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
@@ -199,7 +199,7 @@ final class BridgeQueue {
         connected = false;
         interests = interests.stream().filter(BridgeInterest::durable).toList();
         QueueProxy queue = queue();
-        if (queue != null && !spec().endsWithConnection() && (spec().always() || !interests.isEmpty())) {
+        if (queue != null && !spec().isForReplies() && (spec().always() || !interests.isEmpty())) {
             requestSync();
             return false;
         }

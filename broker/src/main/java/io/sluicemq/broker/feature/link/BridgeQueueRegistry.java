@@ -23,21 +23,14 @@ public final class BridgeQueueRegistry implements HostExtension {
 
     private final VirtualHost host;
     private final Map<String, BridgeQueue> queues = new HashMap<>();
-    private final PartitionRegistry partitions;
 
     public BridgeQueueRegistry(VirtualHost host) {
         this.host = host;
-        this.partitions = new PartitionRegistry(host);
     }
 
     @Override
     public @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
         return type == BridgeOperations.class ? new SessionBridgeOperations((BridgeSession) session, this) : null;
-    }
-
-    /** May be called from any loop. */
-    public PartitionRegistry partitions() {
-        return partitions;
     }
 
     void update(BridgeSession session, BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests,

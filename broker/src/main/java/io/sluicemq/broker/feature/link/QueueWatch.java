@@ -1,7 +1,5 @@
 package io.sluicemq.broker.feature.link;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.bridge.QueueWatchSpec;
@@ -14,16 +12,14 @@ import io.sluicemq.broker.feature.link.queue.DemandTracker;
 import io.sluicemq.broker.host.TopologyListener;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Finds matching queues on the topology's loop and relays their demand. Its state is owned by the session's loop. */
 @LoopOwned
-final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOperations.Resource, TopologyListener {
+final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperations.Resource, TopologyListener {
 
     private final SessionBridgeOperations links;
     private final VirtualHost host;
@@ -31,13 +27,9 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
     private final QueueWatchSpec spec;
     private final BridgeOperations.QueueListener listener;
     private final Map<String, WatchedQueue> queues = new LinkedHashMap<>();
-    /** The selected names, owned by the topology's loop; null if the specification selects the queues. */
-    private final @Nullable Set<String> selection;
     private boolean closed;
 
-    QueueWatch(SessionBridgeOperations links, QueueWatchSpec spec, BridgeOperations.QueueListener listener,
-            boolean bySelection) {
-        this.selection = bySelection ? new HashSet<>() : null;
+    QueueWatch(SessionBridgeOperations links, QueueWatchSpec spec, BridgeOperations.QueueListener listener) {
         this.links = links;
         this.host = links.session().host();
         this.loop = links.session().loop();
@@ -48,41 +40,15 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
     void start() {
         loop.send(host.home().loop(), () -> {
             host.topologyListeners().add(this);
-            if (selection == null) {
-                host.table().queues().forEach(this::onQueueAdded);
-            }
+            host.table().queues().forEach(this::onQueueAdded);
         });
-    }
-
-    @Override
-    public void select(String name, boolean selected) {
-        Set<String> names = requireNonNull(selection);
-        loop.send(host.home().loop(), () -> {
-            if (selected) {
-                host.partition().onOffered(name);
-            }
-            if (selected && names.add(name) && host.table().queue(name) instanceof QueueProxy proxy) {
-                onQueueAdded(proxy);
-            } else if (!selected && names.remove(name)) {
-                loop.execute(() -> remove(name));
-            }
-        });
-    }
-
-    private void remove(String name) {
-        if (queues.get(name) instanceof WatchedQueue watched) {
-            watched.relay(null);
-            watched.proxy.run(loop, () -> watched.proxy.queue().bridges().demand().remove(watched));
-        }
     }
 
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         Queue queue = proxy.queue();
-        boolean watched = selection != null
-                ? selection.contains(queue.name()) && proxy.isShared()
-                : isLinkable(proxy) && !queue.options().stream()
-                        && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
+        boolean watched = isLinkable(proxy) && !queue.options().stream()
+                && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
         if (watched) {
             loop.execute(() -> add(proxy));
         }
@@ -144,11 +110,6 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
         @Override
         public QueueWatchSpec spec() {
             return spec;
-        }
-
-        @Override
-        public boolean isPartition() {
-            return selection != null;
         }
 
         @Override

@@ -92,23 +92,7 @@ public final class SessionBridgeOperations implements BridgeOperations, HostExte
 
     @Override
     public Watch watch(QueueWatchSpec spec, QueueListener listener) {
-        return start(new QueueWatch(this, spec, listener, false));
-    }
-
-    @Override
-    public Selection watchSelected(QueueWatchSpec spec, QueueListener listener) {
-        return start(new QueueWatch(this, spec, listener, true));
-    }
-
-    private QueueWatch start(QueueWatch watch) {
-        resources.add(watch);
-        watch.start();
-        return watch;
-    }
-
-    @Override
-    public Watch watchSupply(SupplyListener listener) {
-        SupplyWatch watch = new SupplyWatch(this, registry.partitions(), listener);
+        QueueWatch watch = new QueueWatch(this, spec, listener);
         resources.add(watch);
         watch.start();
         return watch;
@@ -123,7 +107,7 @@ public final class SessionBridgeOperations implements BridgeOperations, HostExte
             callback.onFailure(denied);
         } else if (queue == null) {
             callback.onFailure(session.host().noQueue(spec.queue()));
-        } else if (queue.queue().isLockedFor(session) || isPrivate(queue, spec)) {
+        } else if (queue.queue().isLockedFor(session) || isPrivate(queue)) {
             callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
         } else if (queue.refuseIfStream("links that take its messages") instanceof BrokerError unsupported) {
             callback.onFailure(unsupported);
@@ -135,9 +119,8 @@ public final class SessionBridgeOperations implements BridgeOperations, HostExte
     }
 
     /** The peer names the queue, and a pattern such as {@code #} matches any name. */
-    private boolean isPrivate(QueueProxy proxy, BridgeConsumerSpec link) {
-        boolean linkable = link.isBetweenShards() ? proxy.isShared() : QueueWatch.isLinkable(proxy);
-        return !linkable && !proxy.ownership().is(Ownership.Kind.INTERNAL);
+    private boolean isPrivate(QueueProxy proxy) {
+        return !QueueWatch.isLinkable(proxy) && !proxy.ownership().is(Ownership.Kind.INTERNAL);
     }
 
     LongHashSet skipped(LinkedQueue key) {

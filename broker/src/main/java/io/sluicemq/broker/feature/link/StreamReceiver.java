@@ -54,9 +54,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver, SessionBridgeOperations.Resource {
 
-    /** The messages that one link between shards has in transit. */
-    private static final long MAX_EXCESS_MESSAGES = 1000;
-
     private final SessionBridgeOperations links;
     private final BridgeSession session;
     private final VirtualHost host;
@@ -86,7 +83,6 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     /** The error with which all further messages fail, or null. */
     private @Nullable BrokerError stopped;
 
-    private boolean overdraws;
     private boolean closed;
 
     /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
@@ -164,21 +160,6 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     @Override
     public String describeHeldTopics() {
         return full == null ? "" : full.describe();
-    }
-
-    @Override
-    public void overdrawRemaining() {
-        if (!overdraws) {
-            overdraws = true;
-            if (admitting != null) {
-                session.producers().admission().retryBlocked(admitting.producer);
-            }
-        }
-    }
-
-    private static boolean hasMaxExcess(CapacityAccount account) {
-        return account.isExceededBy(FullSubscriptions.MAX_EXCESS_BYTES, MAX_EXCESS_MESSAGES)
-                || account.parent() instanceof CapacityAccount parent && hasMaxExcess(parent);
     }
 
     private static boolean mayReject(Queue target) {
@@ -490,20 +471,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return queue == null;
         }
 
-        /** Another partition has admitted the message already. */
-        @Override
-        public boolean alwaysBlocks() {
-            return session.isShard() && queue != null;
-        }
-
         @Override
         public boolean mayOverdraw(CapacityAccount account) {
-            if (full != null) {
-                return full.mayOverdraw(account, message);
-            }
-            // Credit that reserves nothing is also granted to the next link, which could add to the excess.
-            return overdraws && account.canEverFit(message.sizeBytes(), 1)
-                    && (CreditReservation.reservesIn(target().queue().account()) || !hasMaxExcess(account));
+            return full != null && full.mayOverdraw(account, message);
         }
 
         @Override

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.feature.mqttsession;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.base.Loop;
@@ -24,11 +23,6 @@ final class SessionOpener implements ResumableSession.Opener, HostExtension.Sess
 
     @Override
     public void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback) {
-        if (expiryMillis != 0
-                && session.host().partition().checkFeature("persistent sessions") instanceof BrokerError refusal) {
-            callback.onFailure(refusal);
-            return;
-        }
         Loop home = session.host().home().loop();
         ClientSessionRegistry.Request request = new ClientSessionRegistry.Request(
                 session, session.clientId(), discard, expiryMillis,

@@ -43,7 +43,6 @@ public final class QueueConsumers {
     private int filtering;
     private int browsing;
     private int local;
-    private int ofShards;
     private int sharing;
 
     public QueueConsumers(boolean singleActive, ReadyMessages ready) {
@@ -55,13 +54,8 @@ public final class QueueConsumers {
         return all.size();
     }
 
-    /** Returns the number of consumers without those of other shards. */
-    public int sizeWithoutShards() {
-        return all.size() - ofShards;
-    }
-
-    public boolean hasNonBrowsingWithoutShards() {
-        return sizeWithoutShards() > browsing;
+    public boolean hasNonBrowsing() {
+        return size() > browsing;
     }
 
     public boolean isEmpty() {
@@ -137,7 +131,6 @@ public final class QueueConsumers {
             idle.add(consumer);
         }
         local += consumer.isLocal() ? 1 : 0;
-        ofShards += consumer.client().isShard() ? 1 : 0;
         if (consumer.filters()) {
             filtering++;
         }
@@ -161,7 +154,6 @@ public final class QueueConsumers {
         }
         all.remove(index);
         local -= consumer.isLocal() ? 1 : 0;
-        ofShards -= consumer.client().isShard() ? 1 : 0;
         if (idle != null) {
             idle.remove(consumer);
         }

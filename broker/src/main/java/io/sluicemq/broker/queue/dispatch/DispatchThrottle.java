@@ -9,7 +9,7 @@ import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/** Applies a queue's {@code max-dispatch-rate}. Browsers, operators and the transfers between partitions are exempt. */
+/** Applies a queue's {@code max-dispatch-rate}. Browsers and operators are exempt. */
 @LoopOwned
 final class DispatchThrottle {
     private final QueueState queue;
@@ -43,7 +43,7 @@ final class DispatchThrottle {
     }
 
     private static boolean appliesTo(QueueConsumer consumer) {
-        return !consumer.browses() && !consumer.isAdmin() && !consumer.client().isShard();
+        return !consumer.browses() && !consumer.isAdmin();
     }
 
     void offerAfterPause(QueueConsumer consumer) {

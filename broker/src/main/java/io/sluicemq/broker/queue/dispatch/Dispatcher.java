@@ -14,7 +14,6 @@ import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -210,35 +209,25 @@ public final class Dispatcher {
     @Nullable
     QueueEntry nextUnexpired() {
         QueueEntry entry = queue.ready().first();
-        while (entry != null && removeIfUntimely(entry)) {
+        while (entry != null && removeIfExpired(entry)) {
             entry = queue.ready().first();
         }
         return entry;
     }
 
-    /** Evicts a resident message that has expired, or schedules one that is not due. Returns whether it did. */
-    private boolean removeIfUntimely(QueueEntry entry) {
-        if (queue.pending().hasExpiring() && isExpired(entry)) {
+    /** Evicts a resident message if it has expired, and returns whether it did. */
+    private boolean removeIfExpired(QueueEntry entry) {
+        boolean expired = queue.pending().hasExpiring() && isExpired(entry);
+        if (expired) {
             queue.dequeue().evict(entry, RemovalReason.EXPIRED);
-        } else if (isEarly(entry)) {
-            queue.pending().remove(entry);
-            queue.reschedule(entry);
-            queue.expiryIndex().onRemoved(entry);
-        } else {
-            return false;
         }
-        return true;
-    }
-
-    private boolean isEarly(QueueEntry entry) {
-        return queue.mayHaveEarly() && entry.queuedMessage().notBeforeMillis() != 0
-                && entry.queuedMessage().notBeforeMillis() > queue.loop().currentTimeMillis() && !isExpired(entry);
+        return expired;
     }
 
     @Nullable
     QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
-        while (entry != null && removeIfUntimely(entry)) {
+        while (entry != null && removeIfExpired(entry)) {
             entry = scanner.next(consumer);
         }
         if (entry != null) {
@@ -302,7 +291,7 @@ public final class Dispatcher {
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
         queue.observers().onDelivered(entry);
-        ShardPath.inheritDeliveries(entry);
+
         chargeRate(consumer);
         consumer.onDelivered(entry.windowBytes());
         consumerMemory.onDelivered(consumer, entry.queuedMessage());
@@ -431,10 +420,7 @@ public final class Dispatcher {
 
     /** Delivers an entry that was extracted from the paged index. */
     public void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
-        if (isEarly(entry)) {
-            queue.pending().onRemoved(entry);
-            queue.reschedule(entry);
-        } else if (gets.isNext(consumer)) {
+        if (gets.isNext(consumer)) {
             gets.completePaged(entry);
         } else {
             queue.pending().onRemoved(entry);
@@ -567,7 +553,7 @@ public final class Dispatcher {
         if (queue.isRemoved()) {
             return true;
         }
-        if (dispatching || suspended || consumer.awaitsTransfer() && consumer.hasDemand()) {
+        if (dispatching || suspended) {
             return false; // checked again when dispatch ends
         }
         if (queue.ready().size() == 0 || !consumer.hasDemand() || !queue.consumers().isEligible(consumer)
@@ -581,10 +567,6 @@ public final class Dispatcher {
     public void get(QueueConsumer receiver, Runnable ifEmpty) {
         gets.add(receiver, ifEmpty);
         serveGets();
-    }
-
-    public int pendingGets() {
-        return gets.size();
     }
 
     /** Completes the pending gets whose result is known. */

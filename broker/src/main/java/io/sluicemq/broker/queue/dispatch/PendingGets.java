@@ -31,10 +31,6 @@ final class PendingGets {
         gets.add(new PendingGet(receiver, ifEmpty));
     }
 
-    int size() {
-        return gets.size();
-    }
-
     boolean isEmpty() {
         return gets.isEmpty();
     }
@@ -76,9 +72,6 @@ final class PendingGets {
             } else if (entry != null) {
                 complete(entry, queue.pending()::remove);
             } else if (removed || queue.ready().size() == 0 || receiver.scans() && !receiver.isScanPending()) {
-                if (receiver.awaitsTransfer() && !removed) {
-                    return;
-                }
                 gets.poll().ifEmpty.run();
             } else if (receiver.scans()) {
                 dispatcher.dispatch(); // starts the scan's read

@@ -47,8 +47,6 @@ public final class ScheduledDeliveryHandler {
     /** Null until a message is scheduled. */
     private @Nullable ScheduledIndex index;
     private boolean loading;
-    /** The messages that are to become ready before their time when the current load completes. */
-    private int releasesOwed;
     private long nextArrivalOrder;
     private long sizeBytes;
     private long bodyBytes;
@@ -297,20 +295,12 @@ public final class ScheduledDeliveryHandler {
         if (queue.isFrozen()) {
             return;
         }
-        release(MAX_DUE_PER_ITERATION, queue.clock().millis());
-    }
-
-    /** Makes messages ready before their time, so that a draining shard can move them to another one. */
-    public void releaseEarly(int max) {
-        release(max, Long.MAX_VALUE);
-    }
-
-    private void release(int max, long untilMillis) {
-        for (int remaining = max; remaining > 0 && size() > 0 && openIndex().firstDueMillis() <= untilMillis;
+        long untilMillis = queue.clock().millis();
+        for (int remaining = MAX_DUE_PER_ITERATION;
+                remaining > 0 && size() > 0 && openIndex().firstDueMillis() <= untilMillis;
                 remaining--) {
             ScheduledMessage entry = openIndex().first();
             if (entry == null) {
-                releasesOwed = untilMillis == Long.MAX_VALUE ? remaining : releasesOwed;
                 loadFirst();
                 break;
             }
@@ -336,14 +326,8 @@ public final class ScheduledDeliveryHandler {
     }
 
     private void resume() {
-        int early = releasesOwed;
-        releasesOwed = 0;
         loading = false;
-        if (early > 0 && !queue.isFrozen()) {
-            releaseEarly(early);
-        } else {
-            startTimer();
-        }
+        startTimer();
     }
 
     /** Drops all scheduled messages and returns their number. */

@@ -93,8 +93,6 @@ public final class QueueConsumer {
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
     private boolean queuePaused;
-    /** Whether the consumer is a link that empties a draining shard. */
-    private boolean ignoresQueuePause;
     private boolean ended;
     private @Nullable Owner owner;
     private int unsettled;
@@ -143,9 +141,6 @@ public final class QueueConsumer {
     /** Whether its queue's store, its constraint or its link rule keeps it from taking the head of the queue. */
     private boolean scans;
 
-    /** Whether its get or drain waits for a message from another partition. */
-    private boolean awaitsTransfer;
-
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
         this.spec = spec;
@@ -178,10 +173,6 @@ public final class QueueConsumer {
 
     public void setStalledSeconds(int stalledSeconds) {
         this.stalledSeconds = stalledSeconds;
-    }
-
-    public void setIgnoresQueuePause(boolean ignoresQueuePause) {
-        this.ignoresQueuePause = ignoresQueuePause;
     }
 
     public @Nullable ConsumerActivityListener listener() {
@@ -290,14 +281,6 @@ public final class QueueConsumer {
 
     public void setScans(boolean scans) {
         this.scans = scans;
-    }
-
-    public boolean awaitsTransfer() {
-        return awaitsTransfer;
-    }
-
-    public void setAwaitsTransfer(boolean awaitsTransfer) {
-        this.awaitsTransfer = awaitsTransfer;
     }
 
     public ConsumerSpec spec() {
@@ -539,7 +522,7 @@ public final class QueueConsumer {
 
     /** Like {@link #canTake}, ignoring the window and shared credit. */
     public boolean hasDemand() {
-        return !ended && paused == ConsumerHandle.PauseReason.NONE && (!queuePaused || ignoresQueuePause)
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused
                 && credit > 0 && delivered < limit
                 && (allowance == null || !allowance.isExhausted() || unsettled == 0)
                 && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);

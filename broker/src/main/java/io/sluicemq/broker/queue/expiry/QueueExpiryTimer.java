@@ -63,7 +63,7 @@ public final class QueueExpiryTimer {
     }
 
     private void onExpired() {
-        if (queue.isPartition() || queue.hasPrepared() || queue.isFrozen()) {
+        if (queue.hasPrepared() || queue.isFrozen()) {
             return; // the completion of the branch, or the end of the freeze, restarts the timer
         }
         boolean expires = queue.options().expiresMillis() != QueueOptions.NONE;

@@ -69,9 +69,6 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final PendingMessages pending;
     public final DequeueHandler dequeue;
 
-    /** Whether a cancelled drain may have left scheduled messages among the ready ones. */
-    private boolean mayHaveEarly;
-
     /** The declared options completed from the policies and address settings. */
     private final SnapshotRef<QueueOptions> options;
     private boolean removed;
@@ -195,14 +192,6 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return dequeue;
     }
 
-    public final boolean mayHaveEarly() {
-        return mayHaveEarly;
-    }
-
-    public final void setMayHaveEarly(boolean mayHaveEarly) {
-        this.mayHaveEarly = mayHaveEarly;
-    }
-
     protected final SnapshotRef<QueueOptions> optionsRef() {
         return options;
     }
@@ -305,14 +294,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether ready messages wait for {@code max-dispatch-rate}. */
     public abstract boolean isDispatchLimited();
 
-    /** Returns whether other shards have parts of the queue, in which case only an operator deletes it. */
-    public abstract boolean isPartition();
-
     /** Returns the account of the topic or exchange through which a message reaches this queue, or null. */
     public abstract @Nullable CapacityAccount multicastAccountOf(Message message);
-
-    /** Returns the number of messages that wait for their delivery time. */
-    public abstract int scheduledCount();
 
     /** Returns whether it holds messages for a prepared XA branch. */
     public abstract boolean hasPrepared();

@@ -113,7 +113,7 @@ public final class SlowConsumerDetector {
         if (settings != null) {
             consumer.setListener(new ConsumerProgress(settings, consumer, queue.ready()));
             progress(consumer).setIdle(true);
-            if (!consumer.browses() && !consumer.client().isShard()) {
+            if (!consumer.browses()) {
                 offline.reset(settings, EndReason.CONSUMER_ATTACHED);
             }
         }
@@ -123,7 +123,7 @@ public final class SlowConsumerDetector {
     public boolean onConsumerRemoved(QueueConsumer consumer) {
         boolean lastDisconnected =
                 consumer.listener() != null && progress(consumer).disconnecting()
-                        && !queue.consumers().hasNonBrowsingWithoutShards();
+                        && !queue.consumers().hasNonBrowsing();
         boolean delete = lastDisconnected && deletesQueue();
         if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow()) {
             // The remaining backlog continues the same episode and is not reported again.
@@ -149,7 +149,7 @@ public final class SlowConsumerDetector {
     }
 
     private boolean deletesQueue() {
-        return activeSettings().policy() == SlowConsumerPolicy.DELETE && !queue.isPartition()
+        return activeSettings().policy() == SlowConsumerPolicy.DELETE
                 && (kind == SubscriptionKind.TRANSIENT
                         || kind == SubscriptionKind.DURABLE && activeSettings().deletesDurable());
     }
@@ -178,7 +178,7 @@ public final class SlowConsumerDetector {
 
     /** A subscription's only consumer has all its groups and, once it takes nothing, also what it has not filtered. */
     private boolean countsReady(QueueConsumer consumer) {
-        if (kind == SubscriptionKind.NONE || queue.consumers().sizeWithoutShards() > 1) {
+        if (kind == SubscriptionKind.NONE || queue.consumers().size() > 1) {
             return !consumer.filters() && !queue.groups().anyReady();
         }
         return !consumer.filters()
@@ -205,7 +205,7 @@ public final class SlowConsumerDetector {
                 check(consumer);
             }
         }
-        if (settings != null && !queue.consumers().hasNonBrowsingWithoutShards() && kind != SubscriptionKind.NONE) {
+        if (settings != null && !queue.consumers().hasNonBrowsing() && kind != SubscriptionKind.NONE) {
             if (offline.check(settings, periodNanos)) {
                 applyOfflinePolicy();
             }
@@ -420,7 +420,7 @@ public final class SlowConsumerDetector {
 
     private SlowConsumerEvent event(
             QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, long sinceNanos) {
-        int others = queue.consumers().sizeWithoutShards() - (consumer.hasEnded() ? 0 : 1);
+        int others = queue.consumers().size() - (consumer.hasEnded() ? 0 : 1);
         return new SlowConsumerEvent(
                 queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), activeSettings(),
                 lag,

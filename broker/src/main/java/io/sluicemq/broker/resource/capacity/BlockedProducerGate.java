@@ -61,11 +61,7 @@ public final class BlockedProducerGate {
     private long sinceNanos;
     private boolean logScheduled;
     private boolean awaitingResume;
-    /** The usage before the latest overdraft under the current limits. */
-    private long bytesBeforeOverdraft = Long.MAX_VALUE;
-    private long messagesBeforeOverdraft = Long.MAX_VALUE;
     private BooleanSupplier drained = () -> true;
-    private BooleanSupplier starved = () -> false;
     private LongPredicate deadlockBreaker = bytes -> false;
     private Runnable recallAction = () -> {};
     private Listener listener = Listener.NONE;
@@ -79,11 +75,6 @@ public final class BlockedProducerGate {
     /** @param condition whether consumers have no messages left to receive */
     public void setDrainedCondition(BooleanSupplier condition) {
         drained = condition;
-    }
-
-    /** @param condition whether consumers have capacity, but can receive none of the stored messages */
-    public void setStarvedCondition(BooleanSupplier condition) {
-        starved = condition;
     }
 
     /**
@@ -183,8 +174,6 @@ public final class BlockedProducerGate {
 
     /** Makes all requesters retry, in order, because the policy or the block timeout may have changed too. */
     void onLimitsChanged() {
-        bytesBeforeOverdraft = Long.MAX_VALUE;
-        messagesBeforeOverdraft = Long.MAX_VALUE;
         if (isEmpty()) {
             return;
         }
@@ -227,35 +216,10 @@ public final class BlockedProducerGate {
         }
         serving = true;
         try {
-            do {
-                serveAll();
-            } while (overdrawForShard());
+            serveAll();
         } finally {
             serving = false;
         }
-    }
-
-    /**
-     * Lets one message from another shard exceed the limit. Otherwise two partitions that are full of messages for each
-     * other's consumers would wait forever. Usage may already exceed the limit, for example a lowered one, so the next
-     * message waits only until usage has fallen back. Returns whether it granted a request.
-     */
-    private boolean overdrawForShard() {
-        boolean repaid = usage.usedBytes() <= bytesBeforeOverdraft && usage.usedMessages() <= messagesBeforeOverdraft;
-        if (producers.isEmpty() || account.isExceeded() && !repaid || !starved.getAsBoolean()) {
-            return false;
-        }
-        for (CapacityRequest each : producers) {
-            if (each.requester().isShard()) {
-                producers.remove(each);
-                bytesBeforeOverdraft = usage.usedBytes();
-                messagesBeforeOverdraft = usage.usedMessages();
-                account.overdraw(each.minBytes(), each.minMessages());
-                grant(each, each.minBytes(), each.minMessages());
-                return true;
-            }
-        }
-        return false;
     }
 
     private void serveAll() {

@@ -23,11 +23,6 @@ public final class CapacityRequest {
             return false;
         }
 
-        /** Whether the messages come from another shard. Any thread may call it. */
-        default boolean isShard() {
-            return false;
-        }
-
         /** The account of the deferral queue whose messages are waiting; null for others. Any thread may call it. */
         default @Nullable CapacityAccount deferredIn() {
             return null;

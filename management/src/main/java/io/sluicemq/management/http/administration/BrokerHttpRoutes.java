@@ -3,12 +3,10 @@ package io.sluicemq.management.http.administration;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.shard.Placement;
-import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
@@ -20,7 +18,6 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.QueueHealth;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -44,7 +41,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                         this::virtualHosts),
                 HttpRoute.get("/api/vhosts/{vhost}", AdminRole.MONITOR, "A virtual host", this::virtualHost),
                 HttpRoute.put("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR, "Creates or updates a virtual host",
-                        "optional `description`, `tags`, `default_queue_type`, `shards` and `partitioned`",
+                        "optional `description`, `tags`, `default_queue_type` and `shards`",
                         this::putVirtualHost),
                 HttpRoute.delete("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR,
                         "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost));
@@ -57,10 +54,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         if (!call.seesWholeBroker()) {
             overview = snapshots.totals(call, call.visibleVirtualHosts()).restrict(overview);
         }
-        Map<Counter, Long> counters = new HashMap<>(overview.counters());
-        if (call.part() != null) {
-            counters.merge(Counter.QUEUES, -countedElsewhere(call, call.visibleVirtualHosts()), Long::sum);
-        }
+        Map<Counter, Long> counters = overview.counters();
         ObjectNode json = NodeHttpRoutes.versions(server)
                 .put("rates_mode", "basic")
                 .put("disable_stats", false)
@@ -106,15 +100,9 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         return ApiResponse.of(json);
     }
 
-    /** Returns the number of queues that another shard's part of the response counts. */
-    private long countedElsewhere(ApiRequest call, List<String> hosts) {
-        List<String> others = hosts.stream().filter(each -> !call.countsDefinitionsOf(each)).toList();
-        return others.isEmpty() ? 0 : snapshots.queues(call, others).stream().filter(QueueDescriptor::shared).count();
-    }
-
     /** Includes predeclared exchanges, as RabbitMQ does. */
     private int exchanges(ApiRequest call) {
-        return call.visibleVirtualHosts().stream().filter(call::countsDefinitionsOf).mapToInt(broker::exchangeCount)
+        return call.visibleVirtualHosts().stream().mapToInt(broker::exchangeCount)
                 .sum();
     }
 
@@ -144,10 +132,9 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     }
 
     /** Has no fields without shards. */
-    static ObjectNode placement(ApiRequest call, String name) {
+    private static ObjectNode placement(ApiRequest call, String name) {
         return call.placement(name) instanceof Placement placement
-                ? ApiJson.object().put("partitioned", placement.partitioned())
-                        .set("shards", ApiJson.value(placement.shards()))
+                ? ApiJson.object().set("shards", ApiJson.value(List.of(placement.shard())))
                 : ApiJson.object();
     }
 
@@ -160,8 +147,14 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private ApiResponse putVirtualHost(ApiRequest call) {
         String name = call.path("vhost");
         VirtualHostMetadata metadata = metadata(call, server.virtualHostMetadata(name));
-        return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata,
-                new PlacementRequest(call.texts("shards"), call.flag("partitioned", false)))) ? 201 : 204);
+        List<String> shards = call.texts("shards");
+        if (shards.size() > 1) {
+            throw ApiException
+                    .badRequest("a vhost is on one shard; to spread a queue, federate it between several vhosts");
+        }
+        String shard = shards.isEmpty() ? null : shards.getFirst();
+        return ApiResponse
+                .of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata, shard)) ? 201 : 204);
     }
 
     /** Reads a virtual host's attributes from the body or its {@code metadata}; absent ones are unchanged. */
@@ -209,8 +202,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private ObjectNode json(ApiRequest call, VirtualHostView view) {
         ObjectNode json = ApiJson.object()
                 .put("name", view.name())
-                .put("queues", view.queues() - countedElsewhere(call, List.of(view.name())))
-                .put("exchanges", call.countsDefinitionsOf(view.name()) ? view.exchanges() : 0)
+                .put("queues", view.queues())
+                .put("exchanges", view.exchanges())
                 .put("consumers", view.consumers())
                 .put("messages", view.readyMessages() + view.unsettledMessages() + view.delayedMessages())
                 .put("messages_ready", view.readyMessages())

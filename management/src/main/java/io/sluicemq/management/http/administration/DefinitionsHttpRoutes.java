@@ -128,9 +128,7 @@ public final class DefinitionsHttpRoutes {
         json.putArray("vhosts").addAll(hosts.stream()
                 .map(host -> ApiJson.object().put("name", host)
                         .setAll(BrokerHttpRoutes.json(server.virtualHostMetadata(host)))
-                        .setAll(call.placement(host) instanceof Placement placement && placement.partitioned()
-                                ? BrokerHttpRoutes.placement(call, host)
-                                : ApiJson.object()))
+                )
                 .toList());
         json.putArray("global_parameters");
         ArrayNode overrides = json.putArray("address_settings");
@@ -188,7 +186,7 @@ public final class DefinitionsHttpRoutes {
         for (String host : hosts) {
             PolicyHttpRoutes.policies(server, host, false).map(PolicyHttpRoutes::json).forEach(policies::add);
             if (call.shards() instanceof ShardRequests shards && call.placement(host) instanceof Placement placement) {
-                JsonNode remote = shards.call(shards.firstConnected(placement.shards()),
+                JsonNode remote = shards.call(placement.shard(),
                         ShardRequests.Outgoing.get("internal", "topology", host));
                 TOPOLOGY.forEach(field -> json.withArrayProperty(field).addAll((ArrayNode) remote.path(field)));
                 continue;

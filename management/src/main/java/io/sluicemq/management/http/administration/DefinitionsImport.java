@@ -191,7 +191,7 @@ final class DefinitionsImport {
 
     /** @param check the settings with which to only check the topology, or null to declare it */
     private void sendTopology(ShardRequests shards, String host, @Nullable ObjectNode check) {
-        shards.call(shards.firstConnected(requireNonNull(call.placement(call.requireVirtualHost(host))).shards()),
+        shards.call(requireNonNull(call.placement(call.requireVirtualHost(host))).shard(),
                 new ShardRequests.Outgoing("POST", ShardRequests.Outgoing.get("internal", "topology", host).path(),
                         Map.of(), ApiJson.bytes(requireNonNull(topologyJson.get(host)).set("check", check))))
                 .forEach(problem -> problems.add(problem.asString()));
@@ -315,9 +315,9 @@ final class DefinitionsImport {
     private void virtualHost(ApiRequest item) {
         String name = item.text("name");
         hosts.add(name);
-        if (item.flag("partitioned", false) && !call.allVirtualHosts().contains(name)) {
-            throw ApiException.badRequest("vhost '" + name + "' was partitioned: first create it with 'sluicemq declare"
-                    + " vhost', with or without --partitioned");
+        if (item.flag("partitioned", false)) {
+            throw ApiException.badRequest("vhost '" + name + "' is partitioned, which is no longer supported: remove"
+                    + " 'partitioned' to import it as an ordinary vhost");
         }
         settings.virtualHosts().put(name, BrokerHttpRoutes.metadata(item, server.virtualHostMetadata(name)));
     }

@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -150,9 +149,6 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 () -> json.putNull("resource_alarm"));
         links.append(call, json, row -> {
             NodeId node = new NodeId(row.virtualHost(), row.queue());
-            if (row.entry().mode() == BridgePolicy.Mode.SHARD && !row.isBlocked()) {
-                return false; // the map shows the shards as one broker
-            }
             return queues.contains(node) || exchanges.containsKey(node)
                     || (name == null && (row.isBlocked() || broker.queue(row.virtualHost(), row.queue()).isEmpty())
                             && hosts.contains(row.virtualHost()));

@@ -17,7 +17,6 @@ import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
-import io.sluicemq.management.http.route.ShardPart;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -148,7 +147,7 @@ public final class MessageHttpRoutes {
                 after == null ? Duration.ofDays(1) : PAGE_DURATION);
         return messages(call, () -> browse(call, request), Page::messages, after == null
                 ? null
-                : page -> ApiJson.object().put("next", call.cursor(page.next())).put("examined", page.examined())
+                : page -> ApiJson.object().put("next", page.next()).put("examined", page.examined())
                         .put("unreadable", page.unreadable()));
     }
 
@@ -183,10 +182,8 @@ public final class MessageHttpRoutes {
                     + "': expected auto or base64");
         };
         return respondChunked(call, messageResponses, ApiResponse.JSON, read, (result, out) -> {
-            ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result), items.apply(result), each -> {
-                ObjectNode json = MessageJsonCodec.json(each, base64, truncate(call));
-                return call.part() instanceof ShardPart part ? json.put("shard", part.shard()) : json;
-            });
+            ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result), items.apply(result),
+                    each -> MessageJsonCodec.json(each, base64, truncate(call)));
         });
     }
 
@@ -301,7 +298,7 @@ public final class MessageHttpRoutes {
                 next = export(call, call.await(read.apply(next)), mustEnd, out);
             }
             if (after != null) {
-                writeLine(ApiJson.object().put("next", call.cursor(next)), out);
+                writeLine(ApiJson.object().put("next", next), out);
             }
         });
     }

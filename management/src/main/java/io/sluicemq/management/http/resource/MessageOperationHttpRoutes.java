@@ -16,7 +16,6 @@ import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
-import io.sluicemq.management.http.route.ShardRequests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -49,9 +48,6 @@ public final class MessageOperationHttpRoutes {
         private final String selector;
         private final MessageAction action;
 
-        /** Whether it belongs to an operation over all shards, which alone is listed and counts toward the limits. */
-        private final boolean part;
-
         private final CompletableFuture<Boolean> cancellation = new CompletableFuture<>();
         private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
         private volatile MessageOperationStatus status = new MessageOperationStatus(State.RUNNING, 0, 0, 0, 0, 0, null);
@@ -64,7 +60,6 @@ public final class MessageOperationHttpRoutes {
             this.queue = call.path("name");
             this.selector = LogSanitizer.sanitize(selector, MAX_SELECTOR_CHARACTERS);
             this.action = action;
-            this.part = call.part() != null;
         }
 
         ObjectNode json() {
@@ -108,7 +103,7 @@ public final class MessageOperationHttpRoutes {
                         call -> start(call, Kind.REPLAY)),
                 HttpRoute.get(OPERATIONS, AdminRole.OPERATOR, "Recent operations on messages, newest first",
                         call -> ApiResponse.ofEach(
-                                visible(call).stream().filter(each -> !each.part).toList(), Operation::json)),
+                                visible(call), Operation::json)),
                 HttpRoute.get(OPERATIONS + "/{id}", AdminRole.OPERATOR, "An operation on messages",
                         call -> respond(call, find(call), call.number("wait", 0, MAX_WAIT_SECONDS, 0)))
                         .with("wait", "integer", "seconds to wait for its end, up to 20 (default 0)"),
@@ -149,21 +144,15 @@ public final class MessageOperationHttpRoutes {
         long wait = call.bodyNumber("wait", 0, MAX_WAIT_SECONDS, MAX_WAIT_SECONDS);
         Operation operation = new Operation(call, selection.selector(), action(call, kind));
         HistoryQuery replayed = kind == Kind.REPLAY ? TraceHttpRoutes.query(call, selection.limit()) : null;
-        PartitionedOperation partitioned =
-                call.shards() instanceof ShardRequests shards
-                        ? new PartitionedOperation(call, shards, selection, operation.action)
-                        : null;
         Consumer<MessageOperationStatus> progress = status -> operation.status = status;
         CompletableFuture<MessageOperationStatus> result;
         synchronized (operations) {
-            List<Operation> running = operations.stream().filter(each -> !each.ended.isDone() && !each.part).toList();
+            List<Operation> running = operations.stream().filter(each -> !each.ended.isDone()).toList();
             long own = running.stream().filter(each -> each.userId.equals(operation.userId)).count();
-            if (!operation.part && (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER)) {
+            if (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER) {
                 throw ApiException.busy("too many operations on messages are running");
             }
-            if (partitioned != null) {
-                result = partitioned.start(progress, operation.cancellation);
-            } else if (replayed != null) {
+            if (replayed != null) {
                 result = broker.replay(call.actor(), operation.virtualHost, operation.queue, replayed, operation.action,
                         progress, operation.cancellation);
             } else {

@@ -112,10 +112,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         }
 
         long countSubscriptions() {
-            return sum(
-                    queue -> call.countsDefinitionsOf(queue.descriptor().virtualHost()) || !queue.descriptor().shared()
-                            ? 1
-                            : 0);
+            return subscriptions().size();
         }
 
         long sum(ToLongFunction<QueueView> value) {
@@ -244,10 +241,6 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("waiting_producers", topic.blockedProducers());
         topic.subscriptions().stream().flatMap(each -> health.problemsOf(each.queue()).stream()).distinct()
                 .forEach(json.putArray("problems")::add);
-        if (topic.call.part() != null) { // a subscription is offline only if no shard has a consumer
-            topic.subscriptions().stream().filter(each -> each.queue().consumers() > 0)
-                    .map(each -> each.descriptor().name()).forEach(json.putArray("online_subscriptions")::add);
-        }
         return json.set("message_stats", CommonJsonFields.stats(topic.rates()));
     }
 

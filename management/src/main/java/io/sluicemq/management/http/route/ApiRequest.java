@@ -94,17 +94,6 @@ public final class ApiRequest {
         return placements == null ? virtualHosts.get() : List.copyOf(placements.keySet());
     }
 
-    /** Returns whether the response counts the definitions of a virtual host, which only one partition may do. */
-    public boolean countsDefinitionsOf(String virtualHost) {
-        return part == null || !(placement(virtualHost) instanceof Placement placement) || placement.shards().stream()
-                .filter(part.covered()::contains).limit(1).allMatch(part.shard()::equals);
-    }
-
-    /** Returns the cursor to give to the client, for the cursor of this broker's queue. Both are null at their end. */
-    public @Nullable String cursor(@Nullable String own) {
-        return part == null ? own : part.cursor(own);
-    }
-
     /** Gives the next part of a chunked response as much time as a request. */
     public void restartTimeout() {
         deadlineNanos = System.nanoTime() + timeout.toNanos();

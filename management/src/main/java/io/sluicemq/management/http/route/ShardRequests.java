@@ -76,7 +76,7 @@ public final class ShardRequests {
         this.origin = new Outgoing(request.method().replace("HEAD", "GET"), request.path(), query, request.body());
         String self = network.list().self();
         List<String> all = network.list().shards().stream().map(each -> each.name())
-                .filter(each -> placement == null || placement.shards().contains(each))
+                .filter(each -> placement == null || placement.shard().equals(each))
                 .sorted(Comparator.comparing(each -> !each.equals(self))).toList();
         if (!only.isEmpty() && !all.contains(only)) {
             throw ApiException.unknown("shard", only, all);
@@ -112,14 +112,9 @@ public final class ShardRequests {
         return true;
     }
 
-    /** Returns the first of the shards that is connected or, for its error, the very first. */
-    public String firstConnected(List<String> shards) {
-        return shards.stream().filter(each -> network.unavailable(each) == null).findFirst().orElse(shards.getFirst());
-    }
-
     /** Sends a request to one shard, and responds with a 503 if that is unavailable. */
     public ApiResponse send(String shard, Outgoing request) {
-        return send(new ShardPart(shard, List.of(shard), null, false), request);
+        return send(new ShardPart(shard, List.of(shard), false), request);
     }
 
     /** Like {@link #send(String, Outgoing)}, for a given part. */
@@ -154,7 +149,7 @@ public final class ShardRequests {
         Map<String, CompletableFuture<@Nullable ApiResponse>> pending = new LinkedHashMap<>();
         List<String> covered = names.stream().filter(each -> !missing.containsKey(each) && isConnected(each)).toList();
         for (String shard : covered) {
-            ShardPart part = new ShardPart(shard, covered, null, list);
+            ShardPart part = new ShardPart(shard, covered, list);
             pending.put(shard,
                     CompletableFuture.supplyAsync(() -> fetch(part, request, timeout), Thread::startVirtualThread));
         }
@@ -189,19 +184,6 @@ public final class ShardRequests {
             missing.put(part.shard(), String.valueOf(e.getMessage()));
             return null;
         }
-    }
-
-    /** Returns the JSON of each partition of the queue in the request's path, by shard. */
-    public SequencedMap<String, JsonNode> partitions(ApiRequest call) {
-        return partitions(call.path("vhost"), call.path("name"));
-    }
-
-    /** Like {@link #partitions(ApiRequest)}, for a queue that the path does not name. */
-    public SequencedMap<String, JsonNode> partitions(String virtualHost, String queue) {
-        SequencedMap<String, JsonNode> found = new LinkedHashMap<>();
-        gather(Outgoing.get("queues", virtualHost, queue), false)
-                .forEach((shard, response) -> found.put(shard, ApiJson.read(response.body())));
-        return found;
     }
 
     private static ApiException errorOf(ApiResponse response) {

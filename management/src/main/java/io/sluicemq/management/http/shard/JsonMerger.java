@@ -48,9 +48,6 @@ final class JsonMerger {
             json.forEach(each -> label("", each, shard));
         } else if (json instanceof ObjectNode object && !FIRST.contains(field)) {
             object.forEachEntry((name, value) -> label(name, value, shard));
-            if (object.has("limits")) {
-                object.put("partitions", 1); // the limits hold for each
-            }
         }
         return json;
     }
@@ -102,19 +99,5 @@ final class JsonMerger {
                     (known, next) -> known.isObject() ? merge("", known, next) : known);
         }
         return ApiJson.array().addAll(merged.values());
-    }
-
-    /** Corrects the fields of a merged row that depend on the consumers of all shards, and returns the row. */
-    static JsonNode complete(JsonNode json) {
-        if (json instanceof ObjectNode row) {
-            if (row.remove("online_subscriptions") instanceof ArrayNode online) {
-                row.put("offline_subscriptions", Math.max(0, row.path("subscriptions").asLong() - online.size()));
-            }
-            if (row.path("problems") instanceof ArrayNode problems && row.path("consumers").asLong(0) > 0) {
-                problems.removeIf(each -> each.asString().equals("no consumer"));
-            }
-            row.path("subscription_details").forEach(JsonMerger::complete);
-        }
-        return json;
     }
 }

@@ -104,6 +104,6 @@ final class ListMerger {
             }
         }
         written++;
-        return batch.get(item.mergedId) instanceof JsonNode row ? (ObjectNode) JsonMerger.complete(row) : null;
+        return batch.get(item.mergedId) instanceof JsonNode row ? (ObjectNode) row : null;
     }
 }

@@ -15,7 +15,6 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import tools.jackson.databind.node.ObjectNode;
@@ -137,10 +136,6 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private ApiResponse drain(ApiRequest call) {
         boolean dryRun = call.flag("dry_run", false);
-        List<String> partitions = shards().view().placements().entrySet().stream()
-                .filter(each -> each.getValue().partitioned() && each.getValue().involves(call.path("name")))
-                .map(Map.Entry::getKey)
-                .toList();
         List<MoveAdmin.Preview> previews = await(call, moves -> dryRun
                 ? moves.previewDrain(shard(call), discards(call))
                 : moves.startDrain(shard(call), discards(call)));
@@ -149,7 +144,6 @@ public record MoveHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         }
         ObjectNode json = ApiJson.object();
         json.putArray("moves").addAll(previews.stream().map(MoveHttpRoutes::toJson).toList());
-        json.set("partitions", ApiJson.value(partitions));
         return ApiResponse.of(dryRun ? 200 : 202, json);
     }
 

@@ -5,8 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ServerAdmin;
-import io.sluicemq.api.bridge.BridgePolicy;
-import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
@@ -71,7 +69,7 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                     ObjectNode json = ApiJson.object().put("name", shard.name())
                             .put("catalog", shard.name().equals(list.catalog()));
                     call.administeredVirtualHosts().stream()
-                            .filter(each -> requireNonNull(call.placement(each)).shards().contains(shard.name()))
+                            .filter(each -> requireNonNull(call.placement(each)).shard().equals(shard.name()))
                             .forEach(json.putArray("vhosts")::add);
                     shard.urls().stream().map(Object::toString).forEach(json.putArray("urls")::add);
                     return loads.get(shard.name()) instanceof ApiResponse load
@@ -82,10 +80,6 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     /** Returns this shard's figures in the caller's virtual hosts. */
     private ObjectNode load(ApiRequest call) {
-        List<BridgeStatus> links = call.await(server.links().status()).stream()
-                .filter(each -> each.mode() == BridgePolicy.Mode.SHARD
-                        && call.canAccess(each.virtualHost()))
-                .toList();
         ShardNetwork network = network();
         List<String> lost = network.list().peers().stream().map(ShardList.Shard::name)
                 .filter(each -> network.unavailable(each) != null).toList();
@@ -112,9 +106,7 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("connections", snapshots.connections(call).stream().filter(
                         each -> !each.user().equals(ShardNetwork.USER)
                                 && call.canAccess(each.virtualHost()))
-                        .count())
-                .put("sent", links.stream().mapToLong(BridgeStatus::sent).sum())
-                .put("received", links.stream().mapToLong(BridgeStatus::received).sum());
+                        .count());
     }
 
     private ApiResponse change(ApiRequest call, String name, String verb, BiConsumer<ShardAdmin, String> change) {

@@ -42,7 +42,7 @@ public final class ShardRules {
         SETTINGS("GET (([a-z-]*permissions|vhost-limits|[a-z-]*policies|parameters|users)(/.*)?"
                 + "|vhosts/_/[a-z-]*permissions)"),
         /** The handler queries the shards itself. */
-        HANDLER("GET (shards|definitions)|POST queues/_/_/(count|move|copy|retry|delete|deliver|replay)"),
+        HANDLER("GET (shards|definitions)"),
         /** A paged list of what has a part on each shard. */
         SUMMED_LIST("GET (queues|topics|subscriptions|addresses|bindings|exchanges)(/_)?"),
 
@@ -63,19 +63,13 @@ public final class ShardRules {
         ONE("GET ((connections|channels)/_|queues/_/_/settings)"),
 
         /** An action that is complete only if every shard has performed it. */
-        EVERY("DELETE (connections/username|sessions)/_|POST links/_/_/release"),
+        EVERY("DELETE (connections/username|sessions)/_"),
 
         /** The first shard that has the resource answers. */
-        FIRST("DELETE connections/_|(GET|DELETE) operations/_/_|POST xa/_/_/[a-z]+|GET queues/_/_/messages/_/body"
-                + "|POST (queues/_/_/import|(exchanges|addresses)/_/_/publish)"),
-
-        /** Like {@link #EVERY}, but cannot be restricted to one partition. */
-        QUEUE_ACTION("DELETE queues/_/_/contents|POST queues/_/_/(pause|resume)"),
-
-        MESSAGES("POST queues/_/_/(get|browse|export)"),
-
-        /** One shard of the virtual host makes the change for all. */
-        TOPOLOGY("(PUT|POST|DELETE) (queues|exchanges|bindings|addresses|subscriptions|topics)/_/.*"),
+        FIRST("DELETE connections/_"),
+        /** The shard of the virtual host answers. */
+        HOLDER("(PUT|POST|DELETE) (queues|exchanges|bindings|addresses|subscriptions|topics|links|xa)/_/.*"
+                + "|(GET|DELETE) operations/_/_|GET queues/_/_/messages/_/body"),
         /** Any shard knows the answer, or answers for itself. */
         ANY("GET .*");
 
@@ -100,11 +94,9 @@ public final class ShardRules {
     /** Each holds the sort keys of a whole list. */
     private final Semaphore lists = new Semaphore(4, true);
 
-    private final PartitionReader messages = new PartitionReader();
-
     /** Adds the parameter that restricts a request to one shard, if the route allows that. */
     public static HttpRoute withParameter(HttpRoute route) {
-        return Set.of(Rule.PROCESS, Rule.CATALOG, Rule.LIMIT, Rule.TOPOLOGY, Rule.QUEUE_ACTION).contains(Rule.of(route))
+        return Set.of(Rule.PROCESS, Rule.CATALOG, Rule.LIMIT, Rule.HOLDER).contains(Rule.of(route))
                 ? route
                 : route.with(ShardRequests.PARAMETER, "string", "restrict the request to this shard");
     }
@@ -125,9 +117,6 @@ public final class ShardRules {
                 && (call.canAccess(host) || call.login().hasRole(AdminRole.ADMINISTRATOR))
                         ? call.placement(host)
                         : null;
-        if (route.path().startsWith("/api/operations/") && placement != null && placement.partitioned()) {
-            placement = null; // the shard that the client has asked coordinates the operation
-        }
         if (host != null && (placement == null ? call.allVirtualHosts().isEmpty() : part != null)
                 && admin.view().refusal(host) instanceof String refusal) {
             throw new ApiException(503, "shard_unavailable", refusal);
@@ -146,17 +135,15 @@ public final class ShardRules {
         ShardRequests shards = requests.apply(placement);
         call.setShards(shards, null);
         try {
-            boolean ordinary = placement != null && !placement.partitioned();
             return shards.mark(switch (rule) {
                 case CATALOG -> atCatalogShard(shards);
-                case LIMIT, TOPOLOGY, SETTINGS, ANY -> onOneShard(shards);
-                case PROCESS, HANDLER -> ordinary ? onOneShard(shards) : route.handler().handle(call);
+                case LIMIT, HOLDER, SETTINGS, ANY -> onOneShard(shards);
+                case PROCESS, HANDLER -> placement != null ? onOneShard(shards) : route.handler().handle(call);
                 case SUMMED_LIST, LIST -> list(call, shards, rule == Rule.SUMMED_LIST);
                 case DETAIL, SUM, ROWS -> ApiResponse.of(trim(route, call, merge(shards, rule)));
                 case ONE -> one(shards);
-                case EVERY, QUEUE_ACTION -> ordinary ? onOneShard(shards) : onEveryShard(call, shards);
+                case EVERY -> placement != null ? onOneShard(shards) : onEveryShard(shards);
                 case FIRST -> onFirstShard(shards);
-                case MESSAGES -> ordinary ? onOneShard(shards) : messages.respond(route, call, shards);
             });
         } catch (ApiException e) {
             return shards.mark(e.toResponse());
@@ -190,7 +177,7 @@ public final class ShardRules {
     }
 
     private static ApiResponse onOneShard(ShardRequests shards) {
-        return shards.send(ShardPart.whole(shards.firstConnected(shards.names())), shards.origin());
+        return shards.send(ShardPart.whole(shards.names().getFirst()), shards.origin());
     }
 
     private ApiResponse list(ApiRequest call, ShardRequests shards, boolean summed) {
@@ -221,7 +208,7 @@ public final class ShardRules {
                         sorted(parts, Comparator.comparing(each -> each.path("shard").asString()), parts.size()));
             }
         }
-        return JsonMerger.complete(merged);
+        return merged;
     }
 
     /** Restores the order and the length of the routes that return the latest entries. */
@@ -256,13 +243,9 @@ public final class ShardRules {
         return ApiResponse.of(json instanceof ObjectNode object ? object.put("shard", found.getKey()) : json);
     }
 
-    private static ApiResponse onEveryShard(ApiRequest call, ShardRequests shards) {
+    private static ApiResponse onEveryShard(ShardRequests shards) {
         List<ApiResponse> responses = List.copyOf(shards.gather(shards.origin(), false).values());
-        // An operator releases the messages that are in doubt with a shard because that shard is down.
-        boolean releasesMissing =
-                shards.origin().method().equals("POST") && shards.origin().path().startsWith("/api/links/")
-                        && shards.missing().keySet().equals(Set.of(call.path("name")));
-        if (!shards.missing().isEmpty() && (!releasesMissing || responses.isEmpty())) {
+        if (!shards.missing().isEmpty()) {
             throw shards.unavailable("the action has not reached every shard");
         }
         return responses.getFirst().contentType() == null

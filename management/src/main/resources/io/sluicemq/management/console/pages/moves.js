@@ -35,9 +35,8 @@ function previewButton(heading, fields, request, context) {
         if (refused) {
             throw new InputError(`Cannot move ${refused.vhost}: ${refused.refusal}`);
         }
-        const partitions = (preview.partitions ?? []).map(name => `The partition of ${name} is removed after its messages have moved to the other partitions.`);
         return {
-            heading, text: [...moves.map(describe), ...partitions, 'The clients are disconnected.'].join(' '), button: 'Start', danger: true, done: context.done,
+            heading, text: [...moves.map(describe),  'The clients are disconnected.'].join(' '), button: 'Start', danger: true, done: context.done,
             action: () => api.post(url, body).then(() => heading + ': started.'),
         };
     };

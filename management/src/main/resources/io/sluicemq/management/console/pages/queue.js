@@ -13,7 +13,6 @@ import {limitsButton, settingsPanel} from './effective.js';
 import {historyCharts, loadHistory} from './history.js';
 import {linksPanel} from './links.js';
 import {messageDetails} from './message.js';
-import {partitionsPanel} from './shards.js';
 import {deleteSubscriptionButton, subscriptionOf} from './topics.js';
 import {explainBlocking, incidentPanels, problemAdvice} from './why.js';
 
@@ -61,12 +60,11 @@ export const queue = {
                 tile('Acknowledged', f.rate(rates.ack_details.rate), f.short(rates.ack) + ' total'),
                 tile('Oldest', f.duration(info.oldest_message_age_ms), info.messages_ready === 0 ? 'no ready message'
                     : info.oldest_message_age_ms === null ? 'paged out, age unknown' : 'ready message')),
-            partitionsPanel(info),
             historyCharts(history, {stats: rates, totals: info}, context),
             h('div', {class: 'two'},
                 panel('Limits', detailList([
                     ['Usage', usageMeter(info)],
-                    [info.shards ? 'Limits per shard' : 'Limits', describeLimits(info.limits)],
+                    ['Limits', describeLimits(info.limits)],
                     declaredLimits(info.arguments) && ['Declared limits', declaredLimits(info.arguments)],
                     ['Used', f.bytes(info.used_bytes) + ', ' + f.plural(info.used_messages, 'message')],
                     address && ['Reserved as credit', f.bytes(sum('credit_bytes')) + ', ' + f.plural(sum('credit_messages'), 'message')],

@@ -10,7 +10,7 @@ const ORDER = {sort: 'name', reverse: false};
 const COLUMNS = [
     'name', 'vhost', 'state', 'messages', 'messages_ready', 'messages_unacknowledged', 'message_bytes', 'consumers',
     'message_stats.publish_details.rate', 'message_stats.deliver_get_details.rate', 'message_stats.ack_details.rate',
-    'used_bytes', 'used_messages', 'limits', 'waiting_producers', 'paused', 'arguments', 'problems', 'subscription', 'partitions',
+    'used_bytes', 'used_messages', 'limits', 'waiting_producers', 'paused', 'arguments', 'problems', 'subscription', 
 ].join(',');
 
 const rates = each => each.message_stats;

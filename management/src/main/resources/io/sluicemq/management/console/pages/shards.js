@@ -1,4 +1,4 @@
-// The state of each shard, and the parts of a queue or topic.
+// The state of each shard.
 
 import {h} from '../dom.js';
 import * as api from '../api.js';
@@ -30,23 +30,9 @@ export const shards = {
                 {name: 'Virtual hosts', cell: each => h('span', {class: 'text'}, each.vhosts.join(', '))},
                 count('Messages', 'messages'),
                 count('Connections', 'connections'),
-                count('Sent to shards', 'sent'),
-                count('Received from shards', 'received'),
                 {name: 'URLs', wide: true, cell: each => each.urls.join(', ')},
                 {name: 'Reason', cell: each => h('span', {class: 'text'}, each.reason)},
             ],
         })),
     ],
 };
-
-/** Returns nothing without shards. */
-export const partitionsPanel = info => info.shards && panel('Shards', table({
-    caption: 'Messages by shard', rows: info.shards, key: each => each.shard,
-    columns: [
-        {name: 'State', cell: each => each.state},
-        count('Messages', 'messages'),
-        {name: 'Size', number: true, cell: each => f.bytes(each.message_bytes)},
-        'consumers' in info ? count('Consumers', 'consumers') : count('Producers', 'producers'),
-        count('Blocked producers', 'waiting_producers'),
-    ],
-}));

@@ -10,7 +10,6 @@ import {
 import {addAddressButton} from './addresses.js';
 import {actionGroup, dialogButton} from './administration.js';
 import {limitsButton, settingsPanel} from './effective.js';
-import {partitionsPanel} from './shards.js';
 import {explainBlocking} from './why.js';
 
 const TOPIC_ORDER = {sort: 'name', reverse: false};
@@ -138,7 +137,6 @@ export const topic = {
             tile('Oldest', f.duration(info.oldest_message_age_ms), 'ready message'),
             tile('In', f.rate(info.message_stats.publish_details.rate), 'to all subscriptions'),
             tile('Out', f.rate(info.message_stats.deliver_get_details.rate), 'from all subscriptions')),
-        partitionsPanel(info),
         panel('Subscriptions', subscriptionTable(info.subscription_details, context, {}),
             info.subscriptions > info.subscription_details.length && h('p', {class: 'muted'}, 'Only those with the largest backlog are shown.')),
         h('div', {class: 'two'},

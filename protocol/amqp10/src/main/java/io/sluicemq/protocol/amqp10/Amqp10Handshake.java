@@ -267,7 +267,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
         negotiate(connection, open);
         step = Step.CONNECTING;
         String host = virtualHost(open.getHostname());
-        login.route(host, acceptor.isBroker(open), () -> {
+        login.route(host, () -> {
             try {
                 connect(open, host, acceptor.accept(open, login.user(), transport));
             } catch (Amqp10Exception e) {

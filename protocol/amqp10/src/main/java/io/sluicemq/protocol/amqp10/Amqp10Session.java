@@ -441,8 +441,6 @@ final class Amqp10Session implements ProtocolChannel {
             link(flow.getHandle(), "flow").flow(flow);
         } else if (flow.getEcho()) {
             sendFlow();
-        } else if (flow.getProperties() != null && connection.initiator() instanceof PeerLinkInitiator peer) {
-            peer.onProperties(flow.getProperties());
         }
         while (remoteWindow > 0 && !blocked.isEmpty()) {
             connection.output().add(blocked.poll());

@@ -13,13 +13,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Begin;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
-import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +42,6 @@ final class PeerLinkInitiator implements PeerConnection {
     /** The sessions that this side initiated. Each side attaches only on its own sessions. */
     private final List<Amqp10Session> sessions = new ArrayList<>();
     private final ArrayDeque<Request> unsent = new ArrayDeque<>();
-    private final ArrayDeque<Map<Symbol, Object>> unsentProperties = new ArrayDeque<>(0);
     private final Map<String, Request> sent = new LinkedHashMap<>();
     private int beginningChannel = NONE;
     private @Nullable String closeReason;
@@ -67,20 +64,6 @@ final class PeerLinkInitiator implements PeerConnection {
         } else {
             link.onEnded(null);
         }
-    }
-
-    @Override
-    public void sendProperties(Map<Symbol, Object> properties) {
-        if (!sessions.isEmpty()) {
-            sessions.getFirst().sendFlow(new Flow().setProperties(properties));
-        } else if (connection.running()) {
-            unsentProperties.add(properties);
-            beginSession();
-        }
-    }
-
-    void onProperties(Map<Symbol, Object> properties) {
-        handler.onProperties(properties);
     }
 
     private void beginSession() {
@@ -131,9 +114,6 @@ final class PeerLinkInitiator implements PeerConnection {
     void onBegun(Amqp10Session session) {
         beginningChannel = NONE;
         sessions.add(session);
-        while (!unsentProperties.isEmpty()) {
-            sendProperties(unsentProperties.poll());
-        }
         sendRequests();
     }
 

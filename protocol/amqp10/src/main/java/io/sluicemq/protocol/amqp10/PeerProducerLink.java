@@ -197,14 +197,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
 
     @Override
     void checkSize(long bytes) throws Amqp10Exception {
-        checkMessageSize(bytes - METADATA_BYTES);
-    }
-
-    /** A shard has already accepted its messages, under a limit that may have covered only the body. */
-    private void checkMessageSize(long bytes) throws Amqp10Exception {
-        if (!connection().session().isShard()) {
-            super.checkSize(bytes);
-        }
+        super.checkSize(bytes - METADATA_BYTES);
     }
 
     @Override
@@ -213,7 +206,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         Message message;
         try {
             message = handler().decode(parsed);
-            checkMessageSize((long) message.headerBytes() + message.bodyBytes());
+            super.checkSize((long) message.headerBytes() + message.bodyBytes());
         } catch (MalformedMessageException e) {
             rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
             return;

@@ -178,7 +178,7 @@ final class OpenWireHandshake {
         };
         Consumer<BrokerError> refused = error -> refuse(request, error);
         login.withQualifiedName(connect.user(), connect.password(), settings.virtualHosts(),
-                Callback.of(host -> login.route(host, false, () -> authenticated.accept(host), refused), refused));
+                Callback.of(host -> login.route(host, () -> authenticated.accept(host), refused), refused));
     }
 
     private void open(CommandEnvelope request) {

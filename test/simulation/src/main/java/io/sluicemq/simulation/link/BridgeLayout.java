@@ -26,13 +26,14 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
     /** Each broker's durable subscription to {@link #TOPIC}. */
     static final String SUBSCRIPTION = "subscription";
 
-    static final List<String> QUEUES = List.of(WORK, BOUNDED, SUBSCRIPTION);
     static final String TOPIC = "news.today";
 
-    /** The subscription to {@link #OTHER_TOPIC}, which shares a link with {@link #TOPIC}. Shards do not have it. */
+    /** The subscription to {@link #OTHER_TOPIC}, which shares a link with {@link #TOPIC}.  */
     static final String OTHER_SUBSCRIPTION = "other";
 
     static final String OTHER_TOPIC = "news.tomorrow";
+
+    static final List<String> QUEUES = List.of(WORK, BOUNDED, SUBSCRIPTION, OTHER_SUBSCRIPTION);
 
     /** Nine consecutive seeds cover a pair, a chain and a ring in each mode. */
     static BridgeLayout of(long seed, RandomGenerator random) {
@@ -42,22 +43,9 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
         return new BridgeLayout(shape == 0 ? 2 : 3, shape == 2, mode, duplex, oneOf(random, 1, 2, 2, 5));
     }
 
-    /** Three consecutive seeds cover two, three and four shards. */
-    static BridgeLayout ofShards(long seed) {
-        return new BridgeLayout(2 + Math.floorMod(seed, 3), false, BridgePolicy.Mode.SHARD, true, 1);
-    }
-
-    boolean isSharded() {
-        return mode == BridgePolicy.Mode.SHARD;
-    }
-
-    /** Returns whether each broker has its own copy of a queue's messages. Shards share even a subscription. */
+    /** Returns whether each broker has its own copy of a queue's messages.  */
     boolean isCopied(String queue) {
-        return topicOf(queue) != null && !isSharded();
-    }
-
-    List<String> queues() {
-        return isSharded() ? QUEUES : List.of(WORK, BOUNDED, SUBSCRIPTION, OTHER_SUBSCRIPTION);
+        return topicOf(queue) != null;
     }
 
     /** Returns null unless the queue is a subscription. */
@@ -80,15 +68,14 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
 
     /** Returns whether a consumer on this broker must receive a queue's messages, wherever they are. */
     boolean attractsAll(int broker) {
-        return isSharded()
-                || (onDemand() || !ring) && IntStream.range(0, brokers).allMatch(from -> hops(from, broker) <= maxHops);
+        return (onDemand() || !ring) && IntStream.range(0, brokers).allMatch(from -> hops(from, broker) <= maxHops);
     }
 
     /** Returns a broker's entries, with new random windows. A URL's port is the index of the peer. */
     List<BridgeConfig> entries(int broker, RandomGenerator random) {
         boolean pulls = mode == BridgePolicy.Mode.FEDERATION;
         int peer = pulls ? broker - 1 : broker + 1;
-        if (isSharded() || !ring && (peer < 0 || peer == brokers)) {
+        if (!ring && (peer < 0 || peer == brokers)) {
             return List.of();
         }
         List<BridgeUrl> urls = List.of(new BridgeUrl(false, "broker", Math.floorMod(peer, brokers)));

@@ -5,7 +5,6 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
-import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -30,8 +29,6 @@ public final class BridgeSimulation extends SimulatedBrokers {
     final BridgeLayout layout;
     final TransferLedger ledger;
 
-    /** The index of the draining shard, or -1. */
-    private int draining = -1;
     private int crashes;
     private int cuts;
 
@@ -42,20 +39,15 @@ public final class BridgeSimulation extends SimulatedBrokers {
         }
     }
 
-    private BridgeSimulation(long seed, boolean shards) {
+    private BridgeSimulation(long seed) {
         super(seed);
-        layout = shards ? BridgeLayout.ofShards(seed) : BridgeLayout.of(seed, random);
+        layout = BridgeLayout.of(seed, random);
         ledger = new TransferLedger(layout);
     }
 
     /** @throws AssertionError with a replay command and the brokers' states; its root cause is the violation */
     public static Totals run(long seed, int steps) {
-        return run(seed, steps, false);
-    }
-
-    /** Like {@link #run(long, int)}; if {@code shards}, the brokers are shards, which also drain and pause for backups. */
-    public static Totals run(long seed, int steps, boolean shards) {
-        BridgeSimulation simulation = new BridgeSimulation(seed, shards);
+        BridgeSimulation simulation = new BridgeSimulation(seed);
         try {
             simulation.start();
             simulation.runWorkload(steps);
@@ -64,13 +56,8 @@ public final class BridgeSimulation extends SimulatedBrokers {
         } catch (RuntimeException | AssertionError e) {
             throw simulation
                     .failure("repeat with: test/run simulate-links --seeds 1 --seed " + seed + " --steps " + steps
-                            + (shards ? " --shards" : "") + "\n" + simulation.layout, e);
+                            + "\n" + simulation.layout, e);
         }
-    }
-
-    @Override
-    ShardList shardList(int broker) {
-        return layout.isSharded() ? shardList(broker, layout.brokers(), each -> each == draining) : null;
     }
 
     @Override
@@ -108,10 +95,6 @@ public final class BridgeSimulation extends SimulatedBrokers {
                 crash(node);
             } else {
                 node.repairDisk();
-                resumeTransfers(node);
-            }
-            if (layout.isSharded() && random.nextInt(4) == 0) {
-                connectShard(node);
             }
             for (int i = random.nextInt(maxRounds); i > 0; i--) {
                 stepAll(0.6);
@@ -126,15 +109,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
             case 2, 3, 12, 13 -> node.diskStalled = true;
             case 4, 5 -> node.engine.finalCheckpoint();
             case 6, 7 -> node.setLimits(randomLimits());
-            case 8 -> {
-                if (layout.isSharded() && random.nextBoolean()) {
-                    expectSuccess(node.engine.partitions().pauseTransfers(true));
-                } else if (layout.isSharded()) {
-                    drain(draining < 0 && node.index > 0 ? node.index : -1);
-                } else {
-                    reloadLinks(node);
-                }
-            }
+            case 8 -> reloadLinks(node);
             case 9 -> node.disk.setCapacityBytes(node.disk.usedBytes() + random.nextInt(40_000));
             case 10 -> node.sockets.forEach(socket -> socket.delay(random.nextLong(50 * TICK_NANOS)));
             case 11 -> node.disk.failSync(1 + random.nextInt(3));
@@ -142,24 +117,8 @@ public final class BridgeSimulation extends SimulatedBrokers {
         }
     }
 
-    private void resumeTransfers(SimulatedNode node) {
-        expectSuccess(node.engine.partitions().pauseTransfers(false));
-    }
-
-    /** @param shard -1 to cancel the drain */
-    private void drain(int shard) {
-        draining = shard;
-        for (SimulatedNode node : nodes) {
-            node.shards.setList(shardList(node.index));
-            node.configurePartition(shardList(node.index));
-        }
-    }
-
     private void cut(SimulatedNode node) {
-        if (layout.isSharded() && random.nextInt(3) == 0) {
-            cuts++;
-            node.shards.cut(shardName(pick(nodes).index)::equals);
-        } else if (!node.sockets.isEmpty()) {
+        if (!node.sockets.isEmpty()) {
             cuts++;
             pick(node.sockets).cut();
         }
@@ -173,7 +132,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
 
     private AddressSettings randomLimits() {
         List<AddressRule> rules = new ArrayList<>();
-        for (String queue : layout.queues()) {
+        for (String queue : BridgeLayout.QUEUES) {
             if (random.nextBoolean()) {
                 AddressFullPolicy policy =
                         pick(List.of(AddressFullPolicy.BLOCK, AddressFullPolicy.FAIL, AddressFullPolicy.PAGE));
@@ -196,11 +155,9 @@ public final class BridgeSimulation extends SimulatedBrokers {
             }
             node.repairDisk();
             node.setLimits(AddressSettings.NONE);
-            resumeTransfers(node);
         }
         for (int round = 0; nodes.stream().anyMatch(node -> node.client.session == null); round++) {
             InvariantViolationError.unless(round < 10_000, "a client cannot connect");
-            nodes.forEach(this::connectShard);
             stepAll(1);
             passTime(TICK_NANOS / 10);
         }
@@ -208,15 +165,6 @@ public final class BridgeSimulation extends SimulatedBrokers {
         if (!layout.onDemand()) {
             // A static bridge retries a full queue for as long as it stays full.
             onAllClients(client -> client.subscribe(BridgeLayout.BOUNDED, false));
-        }
-        if (draining >= 0) {
-            SimulatedNode drained = nodes.get(draining);
-            drained.client.run(BridgeWorkload::cancelAll);
-            // The other shards may have no capacity for the queue with a length limit.
-            nodes.getFirst().client.run(client -> client.subscribe(BridgeLayout.BOUNDED, false));
-            runUntilQuiet();
-            drained.checkEmpty();
-            drain(-1);
         }
         runUntilQuiet();
         List<TransferLedger.Copy> stranded = ledger.outstanding().stream()
@@ -226,7 +174,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
                 .toList();
         InvariantViolationError.unless(stranded.isEmpty(), "lost or stranded: %s", stranded);
 
-        layout.queues().forEach(queue -> onAllClients(client -> client.subscribe(queue, false)));
+        BridgeLayout.QUEUES.forEach(queue -> onAllClients(client -> client.subscribe(queue, false)));
         runUntilQuiet();
         nodes.forEach(SimulatedNode::checkEmpty);
         InvariantViolationError.unless(ledger.outstanding().isEmpty(), "lost: %s", ledger.outstanding());

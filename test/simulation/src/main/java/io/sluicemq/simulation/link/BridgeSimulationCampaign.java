@@ -23,9 +23,6 @@ public final class BridgeSimulationCampaign implements Callable<Integer> {
     @Option(names = "--steps", defaultValue = "1000", description = "Steps per seed (default: ${DEFAULT-VALUE}).")
     private int steps;
 
-    @Option(names = "--shards", description = "Run shards instead of bridges and federations.")
-    private boolean shards;
-
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new BridgeSimulationCampaign()).execute(arguments));
     }
@@ -36,7 +33,7 @@ public final class BridgeSimulationCampaign implements Callable<Integer> {
         int failures = 0;
         for (int done = 1; done <= seeds; done++) {
             try {
-                totals = totals.plus(BridgeSimulation.run(first + done - 1, steps, shards));
+                totals = totals.plus(BridgeSimulation.run(first + done - 1, steps));
             } catch (AssertionError e) {
                 failures++;
                 e.printStackTrace(System.out);

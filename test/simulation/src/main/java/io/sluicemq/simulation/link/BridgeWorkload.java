@@ -8,7 +8,6 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -16,7 +15,6 @@ import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
@@ -55,30 +53,18 @@ final class BridgeWorkload extends SimulatedSession {
     }
 
     void declareQueues() {
-        // All shards must declare the same queues.
-        RandomGenerator random =
-                simulation.layout.isSharded() ? new SplittableRandom(simulation.seed) : simulation.random;
+        RandomGenerator random = simulation.random;
         Map<String, Object> priorities = random.nextBoolean() ? Map.of() : Map.of("x-max-priority", 2);
         // With a limit in bytes, a small message can fit directly after a large one was refused.
         Map<String, Object> limit = Map.of(
                 "x-max-length", oneOf(random, 3, 50, 50),
                 "x-max-length-bytes", 2 * MAX_BODY_BYTES,
                 "x-overflow", "reject-publish");
-        if (simulation.layout.isSharded()) {
-            node.declare(List.of(
-                    new QueueSpec(BridgeLayout.WORK, true, false, false, priorities),
-                    new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit),
-                    new QueueSpec(BridgeLayout.SUBSCRIPTION, true, false, false, Map.of()),
-                    new BindingSpec(
-                            AddressOperations.TOPIC_EXCHANGE, BridgeLayout.SUBSCRIPTION, false, BridgeLayout.TOPIC,
-                            Map.of())));
-            return;
-        }
         session.topology().declareQueue(new QueueSpec(BridgeLayout.WORK, true, false, false, priorities),
                 expect(status -> {}));
         session.topology().declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit),
                 expect(status -> {}));
-        for (String queue : simulation.layout.queues()) {
+        for (String queue : BridgeLayout.QUEUES) {
             if (BridgeLayout.topicOf(queue) instanceof String topic) {
                 session.topology().declareBoundQueue(new QueueSpec(queue, true, false, false, Map.of()),
                         AddressOperations.TOPIC_EXCHANGE, topic, expect(status -> {}));
@@ -86,17 +72,9 @@ final class BridgeWorkload extends SimulatedSession {
         }
     }
 
-    /** The client of a draining partition keeps working, like one that is slow to close. */
-    @Override
-    public void onCloseRequested(String reason) {
-        if (!reason.contains("is draining")) {
-            super.onCloseRequested(reason);
-        }
-    }
-
     /** Performs a random action. */
     void act() {
-        String queue = simulation.pick(simulation.layout.queues());
+        String queue = simulation.pick(BridgeLayout.QUEUES);
         switch (random.nextInt(20)) {
             case 0, 1, 2, 3, 4 -> {
                 for (int i = oneOf(random, 1, 1, 2, 8); i > 0 && unconfirmed < MAX_UNCONFIRMED; i--) {

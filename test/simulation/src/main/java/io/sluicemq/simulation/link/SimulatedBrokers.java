@@ -1,7 +1,5 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.simulation.InvariantViolationError;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -9,9 +7,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.IntPredicate;
 import java.util.random.RandomGenerator;
-import java.util.stream.IntStream;
 
 /** Brokers that run on the caller's thread in virtual time, and the network between them. */
 abstract class SimulatedBrokers {
@@ -25,9 +21,6 @@ abstract class SimulatedBrokers {
     final List<SimulatedNode> nodes = new ArrayList<>();
     boolean losesRefusals;
 
-    /** The bytes that the brokers have sent on their data connections, without heartbeats. */
-    long sentBytes;
-
     private final List<CompletableFuture<?>> operations = new ArrayList<>();
     private long elapsedNanos;
     private long activeNanos;
@@ -37,23 +30,8 @@ abstract class SimulatedBrokers {
         this.random = new SplittableRandom(seed);
     }
 
-    /** Returns a broker's list of shards, or null if the brokers are not shards. */
-    abstract ShardList shardList(int broker);
-
     /** Called each time that a broker has started. */
     abstract void onStarted(SimulatedNode node);
-
-    static String shardName(int broker) {
-        return "s" + broker;
-    }
-
-    /** Returns a list whose owner is the first broker. A URL's port is the index of the broker. */
-    static ShardList shardList(int self, int count, IntPredicate draining) {
-        return new ShardList(shardName(self), shardName(0), IntStream.range(0, count)
-                .mapToObj(i -> new ShardList.Shard(
-                        shardName(i), List.of(new BridgeUrl(false, "broker", i)), draining.test(i)))
-                .toList());
-    }
 
     <T> T pick(List<T> choices) {
         return choices.get(random.nextInt(choices.size()));
@@ -95,21 +73,11 @@ abstract class SimulatedBrokers {
         operations.stream().filter(CompletableFuture::isDone).forEach(CompletableFuture::join);
     }
 
-    /** Opens the missing control connections of a shard. */
-    void connectShard(SimulatedNode node) {
-        for (SimulatedNode other : nodes) {
-            if (node.shards != null && other != node) {
-                node.shards.connect(other.shards);
-            }
-        }
-    }
-
     /** Runs until nothing has happened for the given time. */
     void runUntilQuiet(long quietNanos) {
         onActivity();
         for (int round = 0; elapsedNanos - activeNanos < quietNanos; round++) {
             InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
-            nodes.forEach(this::connectShard);
             boolean worked = stepAll(0.6) || stepAll(1);
             passTime(worked ? TICK_NANOS / 100 : Math.clamp(elapsedNanos - activeNanos, TICK_NANOS, 25 * TICK_NANOS));
         }

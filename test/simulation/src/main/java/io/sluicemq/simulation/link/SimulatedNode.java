@@ -1,13 +1,8 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.admin.PartitionStore;
-import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
-import io.sluicemq.api.shard.ShardList;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.bridge.BridgeEnvironment;
@@ -33,7 +28,6 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -51,8 +45,6 @@ final class SimulatedNode {
     BridgeEngine links;
     BridgeWorkload client;
 
-    /** Null unless the broker is a shard. */
-    SimulatedShardNetwork shards;
     /** Whether the journal's workers are suspended, so that nothing becomes durable. */
     boolean diskStalled;
 
@@ -87,14 +79,13 @@ final class SimulatedNode {
             throw new UncheckedIOException(e);
         }
         journal = store.journal();
-        ShardList list = simulation.shardList(index);
         Supplier<String> nextName = () -> "name-" + names++;
         List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT);
         BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(
                 config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,
                 store, state -> {});
-        AnonymousLinkLogin login = new AnonymousLinkLogin(list == null ? "link" : ShardNetwork.USER);
+        AnonymousLinkLogin login = new AnonymousLinkLogin("link");
         links = new BridgeEngine(new BridgeEnvironment(
                 engine,
                 engine.operations(null),
@@ -106,29 +97,7 @@ final class SimulatedNode {
                 formats,
                 random.nextLong(),
                 Duration.ZERO, null));
-        if (list != null) {
-            shards = new SimulatedShardNetwork(random, simulation::onActivity, engine.homeLoop(), list);
-            configurePartition(list);
-            simulation.expectSuccess(links.applyShards(
-                    shards, Map.of("/", list.shards().stream().map(ShardList.Shard::name).toList()), "secret",
-                    BridgeTlsConfig.DEFAULT));
-        }
         simulation.onStarted(this);
-    }
-
-    void configurePartition(ShardList list) {
-        simulation.expectSuccess(engine.partitions().configure("/", new PartitionStore.State(
-                index == 0, list.isDraining(list.self()), false, null, TopologyDeclarations.of("/", List.of()),
-                (_, _) -> {
-                    throw new InvariantViolationError("a client has changed the catalog");
-                })));
-    }
-
-    /** Creates resources as the catalog does on every partition. */
-    void declare(List<?> specs) {
-        simulation.expectSuccess(engine.partitions()
-                .apply(TopologyDeclarations.of("/", specs), TopologyDeclarations.of("/", List.of()))
-                .thenAccept(failures -> InvariantViolationError.unless(failures.isEmpty(), "%s", failures)));
     }
 
     ManualLoop pickLoop() {
@@ -170,9 +139,6 @@ final class SimulatedNode {
     void crash() {
         sockets.forEach(SimulatedSocket::cut);
         sockets.clear();
-        if (shards != null) {
-            shards.cut(_ -> true);
-        }
         disk.crash(random, simulation.pick(List.of(SimulatedDisk.Loss.values())));
         repairDisk();
         start();
@@ -202,7 +168,6 @@ final class SimulatedNode {
                 worked = true;
             }
         }
-        worked |= shards != null && shards.transmit(probability);
         sockets.removeIf(SimulatedSocket::isClosed);
         for (SimulatedSocket socket : sockets) {
             worked |= random.nextDouble() < probability && socket.transmit();

@@ -117,7 +117,6 @@ final class SimulatedSocket implements TransportConnection {
         if (!closed) {
             if (output.readableBytes() > HEARTBEAT_BYTES) {
                 simulation.onFrames();
-                simulation.sentBytes += output.readableBytes();
             }
             remote.inTransit.writeBytes(output);
             output.clear();

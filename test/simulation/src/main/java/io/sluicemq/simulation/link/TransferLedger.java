@@ -1,7 +1,6 @@
 package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import java.util.ArrayList;
@@ -30,7 +29,6 @@ final class TransferLedger {
     private final Set<Copy> delivered = new HashSet<>();
     /** The ID that was last delivered for the first time, by subscription, broker and path. */
     private final Map<List<Object>, Long> latest = new HashMap<>();
-    private boolean crashed;
     private long lastId;
     private long forwarded;
 
@@ -61,7 +59,7 @@ final class TransferLedger {
 
     Copy onDelivered(Delivery delivery, SimulatedNode node) {
         long id = SimulatedMessageFormat.id(delivery.message());
-        List<String> path = ShardPath.nodes(delivery.message().path());
+        List<String> path = delivery.message().path();
         InvariantViolationError.unless(
                 path.size() <= layout.maxHops()
                         && Set.copyOf(path).size() == path.size()
@@ -81,9 +79,7 @@ final class TransferLedger {
             Long earlier = latest.put(List.of(copy.queue(), node.index, path), id);
             InvariantViolationError.unless(earlier == null || earlier < id, "%s follows message %s", copy, earlier);
         }
-        boolean keepsFlag = layout.isSharded() && delivery.message().durable() && !crashed;
-        InvariantViolationError.unless(
-                delivered.add(copy) || delivery.redelivered() || !keepsFlag, "%s lost its redelivery flag", copy);
+        delivered.add(copy);
         acknowledged.remove(copy);
         return copy;
     }
@@ -102,7 +98,6 @@ final class TransferLedger {
     }
 
     void onCrash(int broker) {
-        crashed = true;
         holders.values().removeIf(holder -> holder == broker);
     }
 

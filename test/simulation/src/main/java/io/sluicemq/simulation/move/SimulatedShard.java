@@ -69,7 +69,7 @@ final class SimulatedShard implements CatalogReplica.Host {
         replica = new CatalogReplica(stored.afterRestart(), network, this, first::execute, delayed,
                 Long.toString(random.nextLong()));
         admin = new MoveOperations(
-                new MoveCoordinator(replica, network, hosts, last::execute, delayed), _ -> completedFuture(List.of()));
+                new MoveCoordinator(replica, network, hosts, last::execute, delayed));
         replica.start();
     }
 
@@ -119,6 +119,6 @@ final class SimulatedShard implements CatalogReplica.Host {
 
     @Override
     public Catalog initialize(Catalog empty) {
-        return empty.withPlacement(VHOST, Placement.create(empty.nextEpoch(), List.of("b"), false));
+        return empty.withPlacement(VHOST, Placement.create(empty.nextEpoch(), "b"));
     }
 }

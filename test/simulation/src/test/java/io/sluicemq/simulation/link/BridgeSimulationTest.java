@@ -23,29 +23,6 @@ class BridgeSimulationTest {
         assertThat(totals.crashes() + totals.cuts()).isPositive();
     }
 
-    /** In this run, a stalled disk delays the release of a link until the shards have reconnected. */
-    @Test
-    void shouldResolveMessagesThatBecomeInDoubtAfterAShardHasReconnected() {
-        assertThat(BridgeSimulation.run(1_798_333_524_499L, 1000, true).forwarded()).isPositive();
-    }
-
-    @ParameterizedTest
-    @ValueSource(longs = {1, 2, 3})
-    void shouldNeitherLoseDuplicateNorStrandMessagesAmongShards(long seed) {
-        BridgeSimulation.Totals totals = BridgeSimulation.run(seed, STEPS, true);
-        SimulationSeeds.from(0, 1).skip(1).forEach(round -> BridgeSimulation.run(seed + 3 * round, STEPS, true));
-
-        assertThat(totals.forwarded()).isPositive();
-    }
-
-    @Test
-    void shouldSendNothingBetweenShardsForIdleQueuesOrLocalConsumers() {
-        assertThat(ShardScaleSimulation.run(4, 100, () -> 0))
-                .filteredOn(cost -> cost.phase().startsWith("idle") || cost.phase().contains("local message"))
-                .hasSize(4)
-                .allMatch(cost -> cost.sentBytes() == 0);
-    }
-
     @Test
     void shouldRepeatARunFromItsSeed() {
         assertThat(BridgeSimulation.run(17, 100)).isEqualTo(BridgeSimulation.run(17, 100));

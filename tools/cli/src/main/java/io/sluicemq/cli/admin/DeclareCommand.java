@@ -127,15 +127,13 @@ public final class DeclareCommand extends CommandGroup {
             footer = {"", "  sluicemq declare vhost shop"})
     int vhost(
             @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
-            @Option(names = "--shard", paramLabel = "SHARD", split = ",",
-                    description = "Its shard (default: the least loaded).") @Nullable List<String> shards,
-            @Option(names = "--partitioned",
-                    description = "Create a partition on each --shard (default: on all).") boolean partitioned,
+            @Option(names = "--shard", paramLabel = "SHARD",
+                    description = "Its shard (default: the least loaded).") @Nullable String shard,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
-            ObjectNode body = JsonYamlCodec.object().put("partitioned", partitioned);
-            if (shards != null) {
-                shards.forEach(body.putArray("shards")::add);
+            ObjectNode body = JsonYamlCodec.object();
+            if (shard != null) {
+                body.putArray("shards").add(shard);
             }
             boolean created = api.create(HttpApiClient.path("vhosts", name), body);
             return "vhost " + name + (created ? " created" : " already exists");

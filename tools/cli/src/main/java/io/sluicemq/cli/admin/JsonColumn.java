@@ -31,8 +31,8 @@ record JsonColumn(Column heading, boolean wide, Function<JsonNode, String> value
         List<JsonColumn> shown = new ArrayList<>(columns.stream().filter(column -> wide || !column.wide).toList());
         if (items.iterator().hasNext() && items.iterator().next().has("shard")) {
             shown.addFirst(text("SHARD", CellFormat.text("shard")));
-        } else if (items.iterator().hasNext() && items.iterator().next().has("partitioned")) { // virtual hosts
-            shown.add(1, text("SHARDS", CellFormat.text("shards")));
+        } else if (items.iterator().hasNext() && items.iterator().next().has("shards")) { // virtual hosts
+            shown.add(1, text("SHARD", CellFormat.text("shards")));
         }
         TextTable table = new TextTable(shown.stream().map(JsonColumn::heading).toList());
         items.forEach(item -> table.add(shown.stream().map(column -> column.value.apply(item)).toList()));

@@ -244,9 +244,6 @@ public final class ListResourcesCommand extends BrokerCommand {
             String host = kind == ResourceKind.CONSUMERS ? "queue.vhost" : "vhost";
             columns.addFirst(JsonColumn.text("VHOST", CellFormat.text(host)));
         }
-        if (kind == ResourceKind.ADDRESSES && items.stream().anyMatch(each -> each.has("partitions"))) {
-            columns.add(JsonColumn.number("PARTITIONS", CellFormat.text("partitions"))); // each has the limits
-        }
         return JsonColumn.table(items, output.isWide(), columns);
     }
 }

@@ -46,7 +46,6 @@ final class ResourceDescription {
         out.field("Backlog", CellFormat.text("messages"), topic);
         out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), topic);
         out.rates(topic);
-        out.partitions(topic);
         out.table("Subscriptions", ResourceKind.SUBSCRIPTIONS.columns(), topic.path("subscription_details"));
         out.table("Producers", List.of(JsonColumn.text("CLIENT", CellFormat.text("client"))),
                 topic.path("producer_details"));
@@ -103,7 +102,6 @@ final class ResourceDescription {
         out.field("Dropped", json -> json.path("dropped_messages").asLong() + " by policy", queue);
         out.field("Refused", json -> json.path("refused_messages").asLong() + " publishes", queue);
         out.rates(queue);
-        out.partitions(queue);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), queue.path("consumer_details"));
         out.table("Incoming bindings", ResourceKind.BINDINGS.columns(), bindings);
         out.settings(api.get(api.pathInHost("queues", name, "settings")));
@@ -283,12 +281,5 @@ final class ResourceDescription {
                 Stream.of(TerminalEscaper.escape("Shard " + each.path("shard").asString() + ":")),
                 BlockedProducerReport.lines(AddressReport.fromJson(List.of(each)), name).stream().map("  "::concat)))
                 .toList();
-    }
-
-    private void partitions(JsonNode resource) {
-        if (resource.has("shards")) {
-            table("Shards", columns("state", "messages", "message_bytes", "waiting_producers"),
-                    resource.path("shards"));
-        }
     }
 }

@@ -185,8 +185,6 @@ enum ResourceKind {
             text("VHOSTS", CellFormat.text("vhosts")),
             number("MESSAGES", CellFormat.text("messages")),
             number("CONNECTIONS", CellFormat.text("connections")),
-            number("SENT", CellFormat.text("sent")),
-            number("RECEIVED", CellFormat.text("received")),
             text("URLS", CellFormat.text("urls")).onlyWide(),
             text("REASON", CellFormat.text("reason"))),
 

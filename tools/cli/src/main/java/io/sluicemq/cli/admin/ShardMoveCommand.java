@@ -81,8 +81,6 @@ abstract class ShardMoveCommand extends BrokerCommand {
         JsonNode preview = api.post(path(), request.deepCopy().put("dry_run", true));
         List<JsonNode> moves = preview.has("moves") ? preview.path("moves").valueStream().toList() : List.of(preview);
         output.print(preview, JsonColumn.table(moves, output.isWide(), PREVIEW));
-        preview.path("partitions").forEach(each -> report(0, "The partition of vhost '" + each.asString()
-                + "' is removed after its messages have moved to the other partitions."));
         List<JsonNode> refused = moves.stream().filter(each -> each.hasNonNull("refusal")).toList();
         refused.forEach(each -> report(
                 FAILED,
@@ -185,7 +183,7 @@ abstract class ShardMoveCommand extends BrokerCommand {
 
     @Command(
             name = "drain",
-            description = "Move all virtual hosts and partitions to the other shards.",
+            description = "Move all virtual hosts to the other shards.",
             footer = {
                 "",
                 "Exits with 0 once the shard holds nothing and can be removed. The drain continues if the command",

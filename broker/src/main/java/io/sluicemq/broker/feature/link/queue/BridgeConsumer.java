@@ -68,10 +68,6 @@ public final class BridgeConsumer {
     private boolean sending;
     private boolean resolved;
     private boolean closed;
-    private long reportedOldestMillis = Long.MAX_VALUE;
-
-    /** The acceptances that arrived while a backup has paused the transfers. The link's window bounds them. */
-    private final ArrayDeque<Runnable> heldSettlements = new ArrayDeque<>(0);
 
     BridgeConsumer(QueueBridges links, OutboundStream stream, BridgeConsumerSpec spec, Client client) {
         this.links = links;
@@ -97,9 +93,6 @@ public final class BridgeConsumer {
         if (closed || resolved) {
             return new BrokerError.Unavailable("the link consumer is already " + (closed ? "cancelled" : "resolved"));
         }
-        if (stream.hasInDoubt() && isPausedForBackup()) {
-            return new BrokerError.Unavailable("a backup has paused the transfers between partitions");
-        }
         String conflict = stream.resolve(spec.peerNode(), mark);
         if (conflict != null) {
             return new BrokerError.Unavailable(conflict);
@@ -116,35 +109,8 @@ public final class BridgeConsumer {
     }
 
     private void applyPause() {
-        SupplyTracker supply = links.supplyFor(spec);
-        boolean waits = spec.numbered() && !resolved || supply != null && !supply.isOpen();
+        boolean waits = spec.numbered() && !resolved;
         consumer.pause(waits ? ConsumerHandle.PauseReason.REQUESTED : pause);
-        consumer.setIgnoresQueuePause(supply != null && supply.isDraining());
-    }
-
-    private boolean isPausedForBackup() {
-        return links.supplyFor(spec) instanceof SupplyTracker supply && supply.isPaused();
-    }
-
-    void onSupplyChanged() {
-        if (isPausedForBackup()) {
-            stream.flush();
-        } else {
-            settleHeld();
-        }
-        if (links.supplyFor(spec) instanceof SupplyTracker supply && supply.oldestMillis() != reportedOldestMillis) {
-            long oldest = supply.oldestMillis();
-            reportedOldestMillis = oldest;
-            loop.send(client.loop, () -> client.target.onOldestMessage(oldest));
-        }
-        rescan();
-        pause(pause);
-    }
-
-    private void settleHeld() {
-        while (heldSettlements.poll() instanceof Runnable next) {
-            next.run();
-        }
     }
 
     public void demand(boolean active) {
@@ -185,9 +151,6 @@ public final class BridgeConsumer {
                             + " bytes";
             withhold(entry, () -> refuse(entry, deaths, reason));
             return;
-        }
-        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
-            supply.announce();
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
         ForwardedDelivery delivery =
@@ -262,10 +225,7 @@ public final class BridgeConsumer {
     }
 
     void onSettled(ForwardedDelivery delivery, Outcome outcome, @Nullable Completion completion) {
-        if (outcome.isFinal() && delivery.number() != 0 && !closed && isPausedForBackup()) {
-            // The peer's backup may precede the message, so this one must keep it.
-            heldSettlements.add(() -> onSettled(delivery, outcome, completion));
-        } else if (unsettled.remove(delivery) && settleNumber(delivery, outcome)) {
+        if (unsettled.remove(delivery) && settleNumber(delivery, outcome)) {
             if (!outcome.isFinal()) {
                 stream.flush();
             }
@@ -350,7 +310,6 @@ public final class BridgeConsumer {
             }
         }
         unsettled.clear();
-        settleHeld();
         stream.flush();
         stream.setConsumer(null);
         stream.removeIfIdle();

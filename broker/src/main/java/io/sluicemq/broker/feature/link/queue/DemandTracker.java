@@ -10,9 +10,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -26,15 +24,9 @@ public final class DemandTracker {
     /** How long a polling client counts as demand. */
     private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** How long a get or a drain waits for a message that another partition offers. */
-    private static final long TRANSFER_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-
     /** Called on the queue's loop. */
     public interface Watcher {
         QueueWatchSpec spec();
-
-        /** Returns whether it stands for another partition that offers messages. */
-        boolean isPartition();
 
         /** Reports the demand, or null if the queue was deleted. */
         void report(@Nullable QueueDemand demand);
@@ -44,7 +36,6 @@ public final class DemandTracker {
         final Watcher watcher;
         final QueueWatchSpec spec;
         long consumed;
-        long lastReadyMillis;
         @Nullable
         QueueDemand reported;
 
@@ -82,7 +73,6 @@ public final class DemandTracker {
 
     private final QueueState queue;
     private final QueueBridges links;
-    private final Map<QueueConsumer, Loop.Timer> awaitingTransfer = new HashMap<>(0);
     private final List<WatchState> watches = new ArrayList<>(1);
     private final RecentPoll gets = new RecentPoll();
     private final RecentPoll drains = new RecentPoll();
@@ -92,13 +82,6 @@ public final class DemandTracker {
     DemandTracker(QueueBridges links) {
         this.queue = links.queue();
         this.links = links;
-        queue.account().gate().setStarvedCondition(this::isStarved);
-    }
-
-    /** Returns whether consumers could take a message from another broker, but none of the ready ones. */
-    private boolean isStarved() {
-        return queue.ready().size() > 0 && watches.stream().anyMatch(
-                each -> each.reported instanceof QueueDemand now && now.freeCredit() > 0 && now.ready() == 0);
     }
 
     public void add(Watcher watcher) {
@@ -106,20 +89,12 @@ public final class DemandTracker {
             watcher.report(null);
         } else {
             watches.add(new WatchState(watcher));
-            onWatchesChanged();
+            onChanged();
         }
     }
 
     public void remove(Watcher watcher) {
         watches.removeIf(each -> each.watcher.equals(watcher));
-        onWatchesChanged();
-    }
-
-    private void onWatchesChanged() {
-        if (links.supply() instanceof SupplyTracker supply) {
-            supply.setHasUpstream(watches.stream()
-                    .anyMatch(each -> !each.watcher.isPartition() && each.spec.detail() != Detail.EXISTENCE));
-        }
         onChanged();
     }
 
@@ -128,40 +103,12 @@ public final class DemandTracker {
         watches.clear();
     }
 
-    public void onGet(QueueConsumer receiver) {
+    public void onGet() {
         gets.renew();
-        awaitTransfer(receiver);
     }
 
-    public void onDrain(QueueConsumer consumer) {
+    public void onDrain() {
         drains.renew();
-        if (consumer.hasDemand()) {
-            awaitTransfer(consumer);
-        }
-    }
-
-    /** Keeps a request from finding the queue empty before another partition has had time to serve it. */
-    private void awaitTransfer(QueueConsumer consumer) {
-        if (!consumer.awaitsTransfer() && watches.stream().anyMatch(each -> each.watcher.isPartition())) {
-            consumer.setAwaitsTransfer(true);
-            awaitingTransfer.put(consumer, queue.loop().schedule(TRANSFER_WAIT_NANOS, () -> {
-                endWait(consumer);
-                links.dispatcher().serveGets();
-                links.rescan();
-            }));
-            onChanged();
-        }
-    }
-
-    private void endWait(QueueConsumer consumer) {
-        if (consumer.awaitsTransfer() && awaitingTransfer.remove(consumer) instanceof Loop.Timer timer) {
-            consumer.setAwaitsTransfer(false);
-            timer.cancel();
-        }
-    }
-
-    boolean hasWaitingGet() {
-        return links.dispatcher().pendingGets() > 0;
     }
 
     boolean hasRecentGet() {
@@ -170,13 +117,10 @@ public final class DemandTracker {
 
     public void onDispatched(QueueEntry entry) {
         lastMessageBytes = entry.windowBytes();
-        endWait(entry.assignedConsumer());
         for (int i = 0; i < watches.size(); i++) {
             WatchState watch = watches.get(i);
             if (isDemand(entry.assignedConsumer(), watch)) {
                 watch.consumed++;
-                watch.lastReadyMillis =
-                        watch.watcher.isPartition() ? OldestMessageAge.readySinceMillis(entry.queuedMessage()) : 0;
             }
         }
         onChanged();
@@ -191,9 +135,6 @@ public final class DemandTracker {
 
     private void report() {
         scheduled = false;
-        if (!awaitingTransfer.isEmpty() && queue.ready().size() > 0) {
-            links.dispatcher().serveGets();
-        }
         int upstreams = 0;
         for (WatchState watch : watches) {
             upstreams += watch.spec.detail() == Detail.CAPACITY && hasDemand(watch) ? 1 : 0;
@@ -206,9 +147,6 @@ public final class DemandTracker {
                     watch.watcher.report(now);
                 }
             }
-        }
-        if (queue.account().hasWaiters() && isStarved()) {
-            queue.account().gate().scheduleGrants();
         }
     }
 
@@ -224,7 +162,7 @@ public final class DemandTracker {
         if (consumer.linkRule() == null) {
             return !consumer.browses();
         }
-        for (DemandSource source : sourcesOf(consumer, watch)) {
+        for (DemandSource source : sourcesOf(consumer)) {
             if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
                 return true;
             }
@@ -232,10 +170,9 @@ public final class DemandTracker {
         return false;
     }
 
-    private static List<DemandSource> sourcesOf(QueueConsumer consumer, WatchState watch) {
+    private static List<DemandSource> sourcesOf(QueueConsumer consumer) {
         if (consumer.linkRule() instanceof ForwardingRule rule) {
-            // To a linked broker all partitions are one node, and to the other partitions its link is a consumer.
-            return rule.isBetweenShards() == watch.watcher.isPartition() ? rule.sources() : rule.localSources();
+            return rule.sources();
         }
         MessageFilter filter = consumer.spec().filter();
         return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));
@@ -247,8 +184,7 @@ public final class DemandTracker {
 
     private QueueDemand measure(WatchState watch, int upstreams) {
         boolean polled = gets.isActive();
-        long free =
-                watch.watcher.isPartition() ? links.dispatcher().pendingGets() : polled || drains.isActive() ? 1 : 0;
+        long free = polled || drains.isActive() ? 1 : 0;
         long candidates = polled ? queue.ready().size() : 0;
         Map<String, DemandSource> sources = new TreeMap<>();
         if (polled) {
@@ -260,7 +196,7 @@ public final class DemandTracker {
             }
             free += consumer.freeCredit(lastMessageBytes);
             candidates = Math.max(candidates, unexamined(consumer));
-            for (DemandSource source : sourcesOf(consumer, watch)) {
+            for (DemandSource source : sourcesOf(consumer)) {
                 if (source.mayReach(watch.spec.peerNode(), watch.spec.maxHops())) {
                     sources.merge(source.selector(), source, DemandSource::nearer);
                 }
@@ -271,7 +207,7 @@ public final class DemandTracker {
             sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
         }
         return new QueueDemand(queue.durable(), List.copyOf(sources.values()), free, watch.consumed, candidates,
-                upstreams, watch.lastReadyMillis);
+                upstreams);
     }
 
     /** Returns an upper bound of the ready messages that match a consumer and whose group it may receive. */

@@ -6,9 +6,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.settings.options.BridgeQueueFilter;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import org.agrona.collections.LongHashSet;
@@ -92,37 +92,22 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         return false;
     }
 
-    boolean isBetweenShards() {
-        return spec.isBetweenShards();
-    }
-
-    /** Returns the demand as if local consumers had it. A link that forwards regardless of demand takes everything. */
-    List<DemandSource> localSources() {
-        return spec.sources().isEmpty() && !isBetweenShards()
-                ? List.of(DemandSource.LOCAL)
-                : sources.stream().map(each -> new DemandSource(each.selector(), List.of())).toList();
-    }
-
     private boolean allowsPath(Message message) {
         List<String> path = message.path();
-        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
-            return !ShardPath.hasMoved(path) || supply.isDraining();
-        }
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
         return path.isEmpty() || links.queue().options().filter() instanceof BridgeQueueFilter
-                || ShardPath.nodes(path).size() < spec.maxHops() && !path.contains(spec.peerNode());
+                || path.size() < spec.maxHops() && !path.contains(spec.peerNode());
     }
 
     private boolean isStranded(QueueEntry entry) {
-        if (isBetweenShards() ? links.demand().hasWaitingGet() : links.demand().hasRecentGet()) {
+        if (links.demand().hasRecentGet()) {
             return false;
         }
         for (QueueConsumer other : links.queue().consumers().all()) {
             boolean candidate = other.linkRule() instanceof ForwardingRule rule
                     ? !rule.sources.isEmpty() && rule.allowsPath(entry.queuedMessage())
                     : other.isLocal() && links.queue().consumers().isEligible(other);
-            // A partition pulls only for free credit, so a message cannot circulate among stalled consumers.
-            if (candidate && (!isBetweenShards() || other.freeCredit(1) > 0) && other.matches(entry)) {
+            if (candidate && other.matches(entry)) {
                 return false;
             }
         }
@@ -132,12 +117,10 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Returns the path with which a message leaves this node. */
     List<String> nextPath(QueueEntry entry) {
         Message message = entry.queuedMessage();
-        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
-            return ShardPath.next(entry, !supply.isDraining());
-        } else if (message.path().isEmpty() || !allowsPath(message)) {
+        if (message.path().isEmpty() || !allowsPath(message)) {
             return newPath;
         }
-        List<String> path = ShardPath.nodes(message.path());
+        List<String> path = new ArrayList<>(message.path());
         path.addAll(newPath);
         return path;
     }

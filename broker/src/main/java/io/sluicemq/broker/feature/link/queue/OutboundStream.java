@@ -1,9 +1,7 @@
 package io.sluicemq.broker.feature.link.queue;
 
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BridgeRecord.NumberedPosition;
@@ -15,8 +13,6 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The sequence numbers of one link and queue, which outlive the link's consumers. In-doubt messages stay unacknowledged
@@ -30,8 +26,6 @@ final class OutboundStream {
 
     /** Keeps a faulty peer's mark from making the numbers overflow. */
     private static final long MAX_MARK = Long.MAX_VALUE / 2;
-
-    private static final Logger LOG = LoggerFactory.getLogger(OutboundStream.class);
 
     private final QueueBridges links;
     private final QueueState queue;
@@ -127,13 +121,7 @@ final class OutboundStream {
             return "the peer sent the invalid high-water mark " + mark;
         }
         if (conflictWith(node, mark) instanceof String conflict) {
-            if (!link.startsWith(BridgeConsumerSpec.SHARD_PREFIX)) {
-                return conflict;
-            }
-            // Shards connect with a replaced data directory only after an operator has given up the previous one.
-            LogEvent.IN_DOUBT_RELEASED.log(LOG, "Released {} in-doubt messages of link '{}' in queue '{}': {}",
-                    inDoubt.size(), link, queue.name(), conflict);
-            releaseInDoubt();
+            return conflict;
         }
         peerNode = node;
         links.setLastNumber(Math.max(links.lastNumber(), mark));

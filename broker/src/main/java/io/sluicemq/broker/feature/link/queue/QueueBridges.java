@@ -18,8 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** A queue's outbound streams and demand watches. A queue that no link uses has no instance. */
 @LoopOwned
@@ -35,11 +33,8 @@ public final class QueueBridges {
     private long lastNumber;
 
     private final DemandTracker demand;
-    private final Supplier<@Nullable SupplyTracker> supply;
 
-    /** @param supply returns null unless the queue is a partition */
-    public QueueBridges(QueueState queue, Dispatcher dispatcher, Supplier<@Nullable SupplyTracker> supply) {
-        this.supply = supply;
+    public QueueBridges(QueueState queue, Dispatcher dispatcher) {
         this.queue = queue;
         this.dispatcher = dispatcher;
         this.demand = new DemandTracker(this);
@@ -98,31 +93,6 @@ public final class QueueBridges {
         }
         if (!queue.isRemoved()) {
             dispatcher.dispatch();
-        }
-    }
-
-    /** Returns null unless the link takes the messages of a partition to another shard. */
-    @Nullable
-    SupplyTracker supplyFor(BridgeConsumerSpec link) {
-        return link.isBetweenShards() ? supply.get() : null;
-    }
-
-    /** Returns null unless the queue is a partition. */
-    @Nullable
-    SupplyTracker supply() {
-        return supply.get();
-    }
-
-    public boolean hasStream(String link) {
-        return streams.containsKey(link);
-    }
-
-    /** Pauses or resumes the links to other shards. */
-    public void onSupplyChanged() {
-        for (OutboundStream stream : List.copyOf(streams.values())) {
-            if (stream.consumer() != null) {
-                stream.consumer().onSupplyChanged();
-            }
         }
     }
 

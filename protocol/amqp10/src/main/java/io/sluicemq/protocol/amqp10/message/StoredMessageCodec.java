@@ -30,9 +30,6 @@ public final class StoredMessageCodec {
 
     private static final String KEY = "x-sluice";
     private static final byte[] KEY_BYTES = Amqp10MessageParser.ascii(KEY);
-    /** The delivery time of a message that a draining shard forwards before it is due, in epoch milliseconds. */
-    private static final String DUE_KEY = "x-sluice-due";
-    private static final byte[] DUE_KEY_BYTES = Amqp10MessageParser.ascii(DUE_KEY);
     private static final int MAX_NAME_BYTES = 255;
     private static final int MAX_KEY_BYTES = PublishDestination.MAX_TOPIC_BYTES;
     private static final int MAX_ITEMS = 0xFFFF;
@@ -79,12 +76,7 @@ public final class StoredMessageCodec {
             write(out, topics.subList(2, topics.size()));
         }
         EncodedValueReader.putInt(out.bytes(), start - Integer.BYTES, out.length() - start);
-        boolean scheduled = message.notBeforeMillis() > nowMillis;
-        if (scheduled) {
-            out.symbol(DUE_KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(Long.BYTES);
-            out.eightOctets(message.notBeforeMillis());
-        }
-        out.close(map, 2 + (scheduled ? 2 : 0));
+        out.close(map, 2);
         if (amqp10) {
             out.copy(header, split, header.length);
         } else {
@@ -158,9 +150,6 @@ public final class StoredMessageCodec {
             Message message = parsed.stored().attachTo(new Message(
                     format, text(in, MAX_NAME_BYTES), text(in, MAX_KEY_BYTES), texts(in, MAX_ITEMS, MAX_ITEMS), header,
                     body, in.get() != 0, in.get() & 0xFF, Math.max(Message.NO_TTL, in.getLong()), null));
-            if (parsed.deliveryAnnotation(DUE_KEY_BYTES) instanceof byte[] due) {
-                message.notBefore(Math.max(0, ByteBuffer.wrap(due).getLong()));
-            }
             List<String> path = texts(in, MAX_PATH_NODES, MAX_NODE_BYTES);
             return message.group(format.group(message)).forwarded(path.equals(previous) ? previous : path, deaths(in))
                     .hiddenKeys(in.hasRemaining() ? texts(in, MAX_ITEMS, MAX_KEY_BYTES) : List.of());

@@ -17,12 +17,6 @@ public interface PeerConnection {
     /** Initiates a link. The connection chooses its session and handle. */
     void attach(Attach request, PeerLink.Handler handler);
 
-    /**
-     * Sends properties to the peer's {@link Handler#onProperties}, in order, in a flow frame without a link (§2.7.4).
-     * The caller must keep them within {@link #maxFrameBytes}.
-     */
-    void sendProperties(Map<Symbol, Object> properties);
-
     /** Returns the size limit of an outgoing frame. A larger attach or flow frame closes the connection. */
     int maxFrameBytes();
 
@@ -44,9 +38,6 @@ public interface PeerConnection {
         /** Returns the handler for a link that the peer initiates, or throws to refuse the link. */
         PeerLink.Handler onAttach(Attach request) throws Amqp10Exception;
 
-        /** Receives the properties that the peer has sent with {@link PeerConnection#sendProperties}. */
-        void onProperties(Map<Symbol, Object> properties);
-
         /** Receives the error with which either side ends the connection, before {@link #onClosed}. */
         void onError(ErrorCondition error);
 
@@ -66,10 +57,5 @@ public interface PeerConnection {
         /** Returns null for an ordinary client, or throws to refuse the connection. */
         @Nullable
         Handler accept(Open remote, UserPrincipal user, TransportConnection transport) throws Amqp10Exception;
-
-        /** Returns whether the peer is a broker whose links keep state here. Has no side effects. */
-        default boolean isBroker(Open remote) {
-            return false;
-        }
     }
 }

@@ -213,16 +213,15 @@ public final class LoginSequence {
      * Runs {@code here} if this broker serves the virtual host. If another shard does, the connection moves there and
      * closes here without a further frame. A protocol calls this itself if it has side effects before it connects.
      *
-     * @param link whether the client is another broker
      */
-    public void route(String virtualHost, boolean link, Runnable here, Consumer<BrokerError> failed) {
+    public void route(String virtualHost, Runnable here, Consumer<BrokerError> failed) {
         if (!(connection.transport().handover() instanceof ConnectionHandover handover)) {
             here.run();
             return;
         }
         Runnable resumeTimeout = connection.suspendHandshakeTimeout();
         Callback<Runnable> resume = pausing(Runnable::run, late -> {}, failed);
-        handover.route(virtualHost, link, connection.report().loginOf(user()), Callback.then(() -> {
+        handover.route(virtualHost, connection.report().loginOf(user()), Callback.then(() -> {
             resumeTimeout.run();
             resume.onSuccess(here);
         }, error -> {
@@ -236,7 +235,7 @@ public final class LoginSequence {
      * to {@link ProtocolConnection#open}.
      */
     public void connect(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
-        route(spec.virtualHost(), false, () -> openSession(spec, connected, failed), failed);
+        route(spec.virtualHost(), () -> openSession(spec, connected, failed), failed);
     }
 
     /** Like {@link #connect}, for a caller that has used {@link #route}. */
