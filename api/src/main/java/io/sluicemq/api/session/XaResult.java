@@ -1,7 +1,15 @@
 package io.sluicemq.api.session;
 
-/** The result of an XA request, with a description for the client if the request failed. */
-public record XaResult(Code code, String description) {
+import io.sluicemq.api.BrokerError;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The result of an XA request.
+ *
+ * @param description the text for the client if the request failed
+ * @param cause the broker's refusal, if one made the request fail
+ */
+public record XaResult(Code code, String description, @Nullable BrokerError cause) {
 
     public static final XaResult OK = new XaResult(Code.XA_OK, "");
 
@@ -32,6 +40,10 @@ public record XaResult(Code code, String description) {
         public int value() {
             return value;
         }
+    }
+
+    public XaResult(Code code, String description) {
+        this(code, description, null);
     }
 
     public boolean isOk() {

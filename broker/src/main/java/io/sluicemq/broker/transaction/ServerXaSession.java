@@ -72,7 +72,7 @@ public final class ServerXaSession implements XaSession {
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
         XaParticipant existing = participants.get(xid);
         if (existing == null && memory.reserve(PARTICIPANT_BYTES) instanceof BrokerError refusal) {
-            reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, XaParticipant.describe(refusal)));
+            reply(callback).accept(XaParticipant.refusal(refusal));
             return;
         }
         XaParticipant participant = existing != null ? existing : new XaParticipant(this, xid);

@@ -132,7 +132,7 @@ final class XaBranch {
             return invalid(resume ? "resume" : "join");
         }
         if (!includes(participant) && !charge(PARTICIPANT_BYTES, false)) {
-            return new XaResult(Code.XAER_RMERR, registry.memoryLimitText(user));
+            return XaParticipant.refusal(registry.memoryLimitReached(user));
         }
         // Some transaction managers resume with the flag for joining.
         if (resume || (suspended > 0 && participants.getOrDefault(participant, 1) == 0)) {
@@ -203,10 +203,18 @@ final class XaBranch {
 
     /** Rolls the branch back unless it is prepared, and keeps the reason for the transaction manager. */
     void abort(Code code, String reason) {
+        abort(code, reason, null);
+    }
+
+    void abort(BrokerError cause) {
+        abort(Code.XA_RBROLLBACK, XaParticipant.describe(cause), cause);
+    }
+
+    private void abort(Code code, String reason, @Nullable BrokerError cause) {
         if (state != null || failure != null) {
             return;
         }
-        failure = new XaResult(code, "branch " + xid + " was rolled back because " + reason);
+        failure = new XaResult(code, "branch " + xid + " was rolled back because " + reason, cause);
         if (code == Code.XA_RBTIMEOUT) {
             home.counters().increment(Counter.XA_TIMEOUTS);
             home.metrics().limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
@@ -240,7 +248,7 @@ final class XaBranch {
             busy = true;
             Completion all = Completion.of(home.loop(), _ -> onHeld(onePhase, reply));
             if (registry.chargeReserve(user) instanceof BrokerError error) {
-                abort(Code.XA_RBROLLBACK, XaParticipant.describe(error));
+                abort(error);
             } else {
                 participants.keySet().forEach(each -> prepare(each, onePhase, all));
             }
@@ -259,12 +267,12 @@ final class XaBranch {
                             ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
                     messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
-                        abort(Code.XA_RBROLLBACK, registry.memoryLimitText(user));
+                        abort(registry.memoryLimitReached(user));
                     }
                     all.succeed(home.loop());
                 }),
-                reason -> registry.execute(() -> {
-                    abort(Code.XA_RBROLLBACK, reason);
+                error -> registry.execute(() -> {
+                    abort(error);
                     all.succeed(home.loop());
                 })));
     }

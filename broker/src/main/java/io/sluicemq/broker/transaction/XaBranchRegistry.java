@@ -115,7 +115,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             return new XaResult(Code.XAER_RMERR, "vhost '" + host + "' was deleted");
         }
         if (chargeReserve(user) instanceof BrokerError error) {
-            return new XaResult(Code.XAER_RMERR, XaParticipant.describe(error));
+            return XaParticipant.refusal(error);
         }
         XaBranch branch = new XaBranch(this, numbers.getAsLong(), xid, user, home.loop().currentTimeMillis());
         XaResult result = branch.join(participant, false);
@@ -199,9 +199,9 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     }
 
     /** Thread-safe. */
-    String memoryLimitText(String user) {
-        return "the limit of " + memory.user(user).limit() + " bytes for the XA branches of user '" + user
-                + "' is reached";
+    BrokerError memoryLimitReached(String user) {
+        return new BrokerError.LimitReached("bytes for the XA branches of user '" + user + "'",
+                "limits.message-memory", host, memory.user(user).limit());
     }
 
     List<XaId> inDoubt(String user) {

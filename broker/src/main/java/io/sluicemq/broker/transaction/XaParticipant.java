@@ -154,9 +154,9 @@ final class XaParticipant {
     }
 
     private void abortAtLimit() {
-        String reason = session.registry().memoryLimitText(session.user());
-        session.here().metrics().limitExceeded("XA branch " + xid + ", because " + reason);
-        session.withBranch(this, branch -> branch.abort(XaResult.Code.XA_RBROLLBACK, reason));
+        BrokerError error = session.registry().memoryLimitReached(session.user());
+        session.here().metrics().limitExceeded("XA branch " + xid + ", because " + describe(error));
+        session.withBranch(this, branch -> branch.abort(error));
     }
 
     private void adjustMemory(long bytes) {
@@ -175,13 +175,17 @@ final class XaParticipant {
     }
 
     /** Reserves capacity and hands the work to the queues. {@code held} runs when their records are appended. */
-    void prepare(long branch, boolean onePhase, Consumer<Holdings> held, Consumer<String> failed) {
+    void prepare(long branch, boolean onePhase, Consumer<Holdings> held, Consumer<BrokerError> failed) {
         if (!open) {
-            failed.accept("a session's work was discarded");
+            failed.accept(new BrokerError.Unavailable("a session's work was discarded"));
             return;
         }
         open = false;
-        transaction.admit(!onePhase, result -> hold(branch, result, held), error -> failed.accept(describe(error)));
+        transaction.admit(!onePhase, result -> hold(branch, result, held), failed::accept);
+    }
+
+    static XaResult refusal(BrokerError error) {
+        return new XaResult(XaResult.Code.XAER_RMERR, describe(error), error);
     }
 
     static String describe(BrokerError error) {

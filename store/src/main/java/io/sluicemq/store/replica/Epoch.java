@@ -5,6 +5,10 @@ import java.util.concurrent.CompletableFuture;
 
 /** One broker engine's exclusive right to change the replicated state. Thread-safe. */
 public interface Epoch extends AutoCloseable {
+
+    /** Starts the reason of an epoch that ended because it would have overwritten committed data. */
+    String DATA_LOST = "committed data was lost";
+
     /**
      * The journal's directory. A change returns once a majority has synced it. After the epoch has ended, changes
      * block until {@link #close}, so that the engine cannot report an unknown outcome as a failure.

@@ -142,7 +142,7 @@ final class ReplicatedDisk implements Disk {
         private void checkAppends(long offset) {
             if (directory.isImmutable(name, offset) && epoch.isActive()) {
                 verifier.accept(name);
-                epoch.end("committed data was lost at offset " + offset + " of " + name);
+                epoch.end(Epoch.DATA_LOST + " at offset " + offset + " of " + name);
             }
         }
 

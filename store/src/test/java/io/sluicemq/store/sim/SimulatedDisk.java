@@ -295,7 +295,7 @@ public final class SimulatedDisk implements Disk {
             synchronized (SimulatedDisk.this) {
                 check();
                 if (++writes == failWriteAt) {
-                    throw new IOException("simulated failure of a write");
+                    throw new SimulatedFaultException("simulated failure of a write");
                 }
                 long growth = offset + source.remaining() - content.seen.length;
                 if (growth > usableBytes()) {
@@ -313,7 +313,7 @@ public final class SimulatedDisk implements Disk {
             synchronized (SimulatedDisk.this) {
                 check();
                 if (failReads) {
-                    throw new IOException("simulated failure of a read");
+                    throw new SimulatedFaultException("simulated failure of a read");
                 }
                 int count = (int) Math.max(0, Math.min(target.remaining(), content.seen.length - offset));
                 target.put(corruptNextRead ? new byte[content.seen.length] : content.seen, (int) offset, count);
@@ -354,7 +354,7 @@ public final class SimulatedDisk implements Disk {
                 }
                 content.pending.clear();
                 if (fails) {
-                    throw new IOException("simulated failure of a sync");
+                    throw new SimulatedFaultException("simulated failure of a sync");
                 }
             }
         }

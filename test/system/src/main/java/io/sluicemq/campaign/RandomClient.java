@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -31,6 +32,12 @@ import java.util.function.BooleanSupplier;
  * is a fault.
  */
 final class RandomClient {
+
+    /** The class and method IDs of basic.consume and basic.get, which an exclusive consumer makes fail. */
+    private static final Set<String> EXCLUSIVE_USE = Set.of("60.20", "60.70");
+
+    /** The class and method IDs of exchange.delete and queue.delete. */
+    private static final Set<String> CONDITIONAL_DELETES = Set.of("40.20", "50.40");
 
     private static final int CHANNELS = 4;
     private static final int TIMEOUT_MILLIS = 20_000;
@@ -197,11 +204,11 @@ final class RandomClient {
             return;
         }
         AMQP.Channel.Close close = (AMQP.Channel.Close) signal.getReason();
-        String text = close.getReplyText();
+        String method = close.getClassId() + "." + close.getMethodId();
         boolean expected = switch (close.getReplyCode()) {
             case AMQP.NOT_FOUND -> true;
-            case AMQP.ACCESS_REFUSED -> text.contains("in exclusive use");
-            case AMQP.PRECONDITION_FAILED -> text.contains("in use") || text.contains("not empty")
+            case AMQP.ACCESS_REFUSED -> EXCLUSIVE_USE.contains(method);
+            case AMQP.PRECONDITION_FAILED -> CONDITIONAL_DELETES.contains(method)
                     || close.getClassId() == 90;
             case AMQP.RESOURCE_ERROR -> close.getClassId() == 90;
             default -> false;
@@ -209,7 +216,7 @@ final class RandomClient {
         if (expected) {
             results.count("refused: " + close.getReplyCode());
         } else {
-            results.fault(name + ": the channel was closed: " + close.getReplyCode() + " " + text);
+            results.fault(name + ": the channel was closed: " + close.getReplyCode() + " " + close.getReplyText());
         }
     }
 
@@ -352,8 +359,8 @@ final class RandomClient {
                 state.channel.basicCancel(tag);
                 results.count("cancel");
             } catch (IOException e) {
-                // the client library forgets consumers that the broker cancelled
-                if (!"Unknown consumerTag".equals(e.getMessage())) {
+                // the client library forgets consumers that the broker cancelled; its other errors have a cause
+                if (e.getClass() != IOException.class || e.getCause() != null) {
                     throw e;
                 }
             }

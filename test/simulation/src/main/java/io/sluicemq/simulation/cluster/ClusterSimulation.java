@@ -3,6 +3,7 @@ package io.sluicemq.simulation.cluster;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.store.sim.SimulatedFaultException;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -97,9 +98,7 @@ public final class ClusterSimulation {
     }
 
     void onError(Throwable error) {
-        boolean injected = error instanceof EpochEndedException
-                || error instanceof IOException
-                        && String.valueOf(error.getMessage()).matches(".*simulated .*failure.*");
+        boolean injected = error instanceof EpochEndedException || SimulatedFaultException.caused(error);
         if (!injected && violation == null) {
             violation = error;
         }

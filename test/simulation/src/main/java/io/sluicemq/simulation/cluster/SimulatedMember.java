@@ -9,6 +9,7 @@ import io.sluicemq.store.replica.ReplicaListener;
 import io.sluicemq.store.replica.SnapshotSource;
 import io.sluicemq.store.sim.RecyclingJournal;
 import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.store.sim.SimulatedFaultException;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -150,7 +151,7 @@ final class SimulatedMember {
         if (hasBegun()) {
             epoch.join().close();
             String reason = epoch.join().ended().join();
-            ClusterHistory.check(!reason.startsWith("committed data was lost"), reason, "member " + id);
+            ClusterHistory.check(!reason.startsWith(Epoch.DATA_LOST), reason, "member " + id);
         }
         epoch = null;
         engine = null;
@@ -173,7 +174,7 @@ final class SimulatedMember {
                     source.apply(random.nextInt(4));
                     source.replica.flush();
                     if (simulation.injects(8)) {
-                        throw new IOException("simulated connection failure");
+                        throw new SimulatedFaultException("simulated connection failure");
                     }
                     return snapshot.read(fileId, offset, length);
                 }

@@ -2,9 +2,11 @@ package io.sluicemq.simulation.feature;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
+import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.simulation.SimulatedBodies;
 import java.util.ArrayList;
@@ -209,9 +211,12 @@ final class XaWorkload extends FeatureWorkload {
     /** A limit may end a branch before it is prepared. After a journal failure, recovery decides. */
     private void onRefused(Branch branch, XaResult result) {
         if (!simulation.broker().hasFailed()) {
-            boolean limited = result.description().matches(".*limit of \\d+ bytes.*")
-                    || result.description().contains("the share of message memory is exhausted")
-                    || (simulation.wasDiskLimited() && result.description().contains("journal's reserve is exhausted"));
+            boolean limited = switch (result.cause()) {
+                case BrokerError.LimitReached _ -> true;
+                case BrokerError.Overloaded overloaded -> overloaded.resource() == Resource.MESSAGE_MEMORY
+                        || overloaded.resource() == Resource.JOURNAL_RESERVE && simulation.wasDiskLimited();
+                case null, default -> false;
+            };
             unless(branch.state != State.COMMITTING && limited,
                     "branch %s failed while %s: %s", branch.xid, branch.state, result);
             onRolledBack(branch);

@@ -2,6 +2,7 @@ package io.sluicemq.crash.cluster;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import com.sun.management.HotSpotDiagnosticMXBean.ThreadDumpFormat;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.testkit.ChildJvm;
@@ -276,7 +277,7 @@ final class ClusterProcesses implements AutoCloseable {
     void checkLogs() throws IOException {
         for (String node : processes.keySet()) {
             for (String line : Files.readAllLines(log(node))) {
-                boolean expected = !line.contains(" ERROR ") || line.contains("This node's data is corrupt");
+                boolean expected = !line.contains(" ERROR ") || line.contains(LogEvent.CLUSTER_MEMBER_CORRUPT.id());
                 ClusterHistory.check(expected, "node " + node + " logged an error", line);
             }
         }
