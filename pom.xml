@@ -55,16 +55,15 @@
     <!-- A fixed timestamp makes the archives reproducible. -->
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <!-- Test JVMs are short-lived: the optimizing compiler costs more CPU time than it saves.
-         A module whose integration tests need it selects test.jit.optimizing, which inlines less to compile faster. -->
+         A module whose tests in the full tier need it selects test.jit.optimizing. -->
     <test.jit>-XX:TieredStopAtLevel=1</test.jit>
-    <test.jit.optimizing>-XX:FreqInlineSize=35 -XX:MaxInlineLevel=4 -XX:InlineSmallCode=500</test.jit.optimizing>
     <test.module.flags/>
-    <analysis.skip>false</analysis.skip>
     <!-- Raised in modules that the rest of the build waits for. -->
+    <unit.forks>1</unit.forks>
     <integration.forks>1</integration.forks>
     <!-- Saves short-lived JVMs page faults and full collections. Huge pages are ignored where they are unavailable. -->
     <test.memory>-XX:+IgnoreUnrecognizedVMOptions -XX:+UseTransparentHugePages -Xlog:pagesize=off -XX:MetaspaceSize=256m</test.memory>
-    <test.jvm.flags>${test.module.flags} ${test.memory} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
+    <test.jvm.flags>${test.module.flags} ${test.tier.flags} ${test.memory} -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</test.jvm.flags>
     <!-- Set by JaCoCo in the coverage profile. -->
     <coverage.agent/>
     <junit.parameters>
@@ -74,8 +73,16 @@
       jqwik.reporting.onlyfailures = true
     </junit.parameters>
     <!-- The default tier, which the profile "full" and "test/run release" extend. See CONTRIBUTING.md. -->
+    <test.tier>default</test.tier>
     <excludedGroups>full,extended</excludedGroups>
-    <contract.clients>RABBITMQ,QPID_JMS,ARTEMIS,QPID_0_10,ACTIVEMQ_6</contract.clients>
+    <contract.clients>RABBITMQ,QPID_JMS</contract.clients>
+    <analysis.phase>none</analysis.phase>
+    <test.jit.optimizing>-XX:TieredStopAtLevel=1</test.jit.optimizing>
+    <test.tier.flags>-Xmn384m -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</test.tier.flags>
+    <test.system.forks>2</test.system.forks>
+    <!-- The integration tests of this tier are cheap, so they share the JVM of their module's unit tests. -->
+    <surefire.integration.tests>**/*IT.java</surefire.integration.tests>
+    <failsafe.integration.tests>none</failsafe.integration.tests>
     <!-- Multiplies the tries of property tests and the seeds of simulations. -->
     <test.effort>1</test.effort>
     <!-- Allows -Dtest and -Dit.test together with -am. -->
@@ -495,7 +502,9 @@
             <includes>
               <include>**/*Test.java</include>
               <include>**/*Properties.java</include>
+              <include>${surefire.integration.tests}</include>
             </includes>
+            <forkCount>${unit.forks}</forkCount>
             <argLine>-XX:TieredStopAtLevel=1 ${test.jvm.flags} @{coverage.agent}</argLine>
             <trimStackTrace>false</trimStackTrace>
             <forkedProcessTimeoutInSeconds>1800</forkedProcessTimeoutInSeconds>
@@ -515,6 +524,9 @@
           <configuration>
             <!-- Failsafe no longer reads the property by itself. -->
             <skipTests>${skipTests}</skipTests>
+            <includes>
+              <include>${failsafe.integration.tests}</include>
+            </includes>
             <forkCount>${integration.forks}</forkCount>
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
             <argLine>${test.jit} ${test.jvm.flags} @{coverage.agent}</argLine>
@@ -523,6 +535,7 @@
             <systemPropertyVariables>
               <logback.configurationFile>${maven.multiModuleProjectDirectory}/.mvn/logback-test.xml</logback.configurationFile>
               <test.effort>${test.effort}</test.effort>
+              <test.tier>${test.tier}</test.tier>
             </systemPropertyVariables>
             <properties>
               <configurationParameters>${junit.parameters}</configurationParameters>
@@ -606,6 +619,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
+        <inherited>false</inherited>
         <executions>
           <execution>
             <id>require-tool-versions</id>
@@ -635,7 +649,7 @@
             <goals>
               <goal>check</goal>
             </goals>
-            <phase>verify</phase>
+            <phase>${analysis.phase}</phase>
           </execution>
         </executions>
       </plugin>
@@ -656,19 +670,26 @@
 
   <profiles>
     <profile>
-      <!-- Adds all clients, the browser, other brokers, the documentation examples and the benchmark tools. -->
+      <!-- Adds the tests tagged "full", all clients, the static analysis and the formatting check. -->
       <id>full</id>
       <properties>
+        <test.tier>full</test.tier>
         <excludedGroups>extended</excludedGroups>
         <contract.clients/>
+        <analysis.phase>verify</analysis.phase>
+        <!-- Inlines less to compile faster. -->
+        <test.jit.optimizing>-XX:FreqInlineSize=35 -XX:MaxInlineLevel=4 -XX:InlineSmallCode=500</test.jit.optimizing>
+        <test.tier.flags/>
+        <test.system.forks>3</test.system.forks>
+        <surefire.integration.tests>none</surefire.integration.tests>
+        <failsafe.integration.tests>**/*IT.java</failsafe.integration.tests>
       </properties>
     </profile>
     <profile>
       <!-- Skips the formatting check and the static analysis, for a build that repeats only tests. -->
       <id>tests-only</id>
       <properties>
-        <spotless.check.skip>true</spotless.check.skip>
-        <analysis.skip>true</analysis.skip>
+        <analysis.phase>none</analysis.phase>
       </properties>
     </profile>
     <profile>
@@ -713,7 +734,7 @@
       </build>
     </profile>
     <profile>
-      <!-- mvn verify -Pcoverage writes test/report/target/site/jacoco-aggregate. -->
+      <!-- Writes test/report/target/site/jacoco-aggregate, which "test/run coverage" checks. -->
       <id>coverage</id>
       <build>
         <plugins>
@@ -743,7 +764,6 @@
       <properties>
         <maven.test.skip>true</maven.test.skip>
         <maven.install.skip>true</maven.install.skip>
-        <spotless.check.skip>true</spotless.check.skip>
       </properties>
       <build>
         <plugins>
@@ -777,7 +797,7 @@
                   <goal>jar</goal>
                 </goals>
                 <configuration>
-                  <!-- The static analysis of the default build checks the references. -->
+                  <!-- The static analysis of the full tier checks the references. -->
                   <doclint>none</doclint>
                   <quiet>true</quiet>
                   <notimestamp>true</notimestamp>

@@ -10,6 +10,10 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-broker</artifactId>
+  <properties>
+    <unit.forks>2</unit.forks>
+    <integration.forks>2</integration.forks>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.sluicemq</groupId>
@@ -45,4 +49,26 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+  <profiles>
+    <profile>
+      <!-- The features must be covered by this module's own tests. -->
+      <id>coverage</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.jacoco</groupId>
+            <artifactId>jacoco-maven-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>own-coverage</id>
+                <goals>
+                  <goal>report</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

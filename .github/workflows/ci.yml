@@ -24,12 +24,8 @@ jobs:
         with:
           distribution: temurin
           java-version: "25"
-      - name: Build and test
-        if: github.event_name != 'schedule'
-        run: .ci/run
-      - name: Measure the coverage
-        if: github.event_name == 'schedule'
-        run: .ci/run -Pcoverage,sbom -Dtest.jit=
+      - name: Build, test and check the coverage
+        run: .ci/run ${{ github.event_name == 'schedule' && '-Psbom' || '' }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -13,6 +13,9 @@
   <properties>
     <!-- All of Error Prone's error-level checks, and the warning-level checks that find defects or dead code. -->
     <error-prone.options>-XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Spec,picocli.CommandLine.Mixin,picocli.CommandLine.Option,picocli.CommandLine.Parameters -Xep:DefaultCharset:ERROR -Xep:FallThrough:ERROR -Xep:IntLongMath:ERROR -Xep:MissingOverride:ERROR -Xep:RemoveUnusedImports:ERROR -Xep:StreamResourceLeak:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:WaitNotInLoop:ERROR</error-prone.options>
+    <!-- These tests read classes instead of running them, and ArchUnit keeps all of them in memory. -->
+    <jacoco.skip>true</jacoco.skip>
+    <test.module.flags>-Xmn1g</test.module.flags>
   </properties>
 
   <dependencies>
@@ -57,12 +60,11 @@
           <execution>
             <!-- Error Prone and NullAway check the main code of all modules in one compiler run, outside the edit loop. -->
             <id>static-analysis</id>
-            <phase>verify</phase>
+            <phase>${analysis.phase}</phase>
             <goals>
               <goal>testCompile</goal>
             </goals>
             <configuration>
-              <skip>${analysis.skip}</skip>
               <fork>true</fork>
               <compileSourceRoots>
                 <root>${maven.multiModuleProjectDirectory}</root>

@@ -11,7 +11,7 @@
   </parent>
 
   <artifactId>sluicemq-test-report</artifactId>
-  <description>Runs last: lists the slow and the skipped tests, and aggregates code coverage.</description>
+  <description>Runs last: counts the tests, lists the slow and the skipped ones, and aggregates code coverage.</description>
 
   <properties>
     <!-- If true, a test that was skipped for a missing prerequisite fails the build. -->
@@ -183,12 +183,14 @@
               <!-- Resolved through the toolchain, unless Maven itself runs on JDK 25. -->
               <executable>${java.executable}</executable>
               <arguments>
+                <argument>-XX:TieredStopAtLevel=1</argument>
                 <argument>-cp</argument>
                 <argument>${project.build.outputDirectory}</argument>
                 <argument>io.sluicemq.report.BuildReport</argument>
                 <argument>${maven.multiModuleProjectDirectory}</argument>
                 <argument>${maven.build.timestamp}</argument>
                 <argument>${requirePrerequisites}</argument>
+                <argument>${test.tier}</argument>
               </arguments>
             </configuration>
           </execution>
@@ -217,7 +219,7 @@
             <executions>
               <execution>
                 <id>aggregate-coverage</id>
-                <phase>verify</phase>
+                <phase>post-integration-test</phase>
                 <goals>
                   <goal>report-aggregate</goal>
                 </goals>

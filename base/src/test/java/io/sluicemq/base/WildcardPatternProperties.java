@@ -12,6 +12,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** Compares the patterns with a naive model, which expands wildcards and matches by recursion. */
 class WildcardPatternProperties {
@@ -33,6 +34,7 @@ class WildcardPatternProperties {
 
     /** Few random pairs cover each other, so the small ones are all checked. */
     @Example
+    @Tag("full")
     void shouldAgreeWithTheModelOnAllShortPatterns() {
         List<List<String>> all = new ArrayList<>(List.of(List.of()));
         for (int i = 0; all.get(i).size() < 4; i++) {

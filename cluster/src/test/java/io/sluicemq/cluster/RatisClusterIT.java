@@ -51,6 +51,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Failover, membership and damaged members, including the ways in which Ratis alone loses acknowledged entries. */
+@Tag("full")
 class RatisClusterIT {
     private static final String FILE = JournalFiles.temporaryName(1);
 
@@ -147,7 +148,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldNotLetAnOlderCopyOfADirectoryElectAStaleNode() throws IOException {
         formCluster();
         Path older = b.backUp();
@@ -178,7 +178,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldNotLetADiskSnapshotOfADirectoryElectAStaleNode() throws IOException {
         formCluster();
         Path snapshot = b.backUp();
@@ -208,7 +207,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldNotLetANodeWithATruncatedLogVoteUntilItIsRebuilt() throws IOException {
         formCluster();
         c.crash();
@@ -237,7 +235,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldRebuildANodeThatLostAnyOfItsClusterFiles() throws IOException {
         formCluster();
         for (String file : List.of("member", "marker", "membership", "high-water")) {
@@ -308,7 +305,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldCompleteAnInterruptedJoinAndRebuildALeaderThatFindsCorruption() throws IOException {
         formCluster();
         try (DiskFile file = a.epoch.disk().create(FILE)) {
@@ -334,7 +330,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldRecoverByForceAndKeepTheOldMembersOut() throws IOException {
         formCluster();
         c.crash();
@@ -370,7 +365,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldRegainAMajorityWhenTheNewLeaderHasOnlyASnapshot() throws IOException {
         formCluster();
         c.crash();
@@ -391,7 +385,6 @@ class RatisClusterIT {
     }
 
     @Test
-    @Tag("full")
     void shouldStopANodeWithTheDirectoryOfAnUnrelatedCluster() throws IOException {
         d.start();
         d.initWithout(a, b, c);

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -66,6 +67,7 @@ class AdminSocketCommandsIT {
     }
 
     @Test
+    @Tag("full")
     void shouldReload() throws Exception {
         Files.writeString(file, """
                 io-threads: 2

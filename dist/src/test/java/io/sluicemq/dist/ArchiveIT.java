@@ -13,10 +13,12 @@ import java.util.Map;
 import java.util.jar.JarFile;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Unpacks the built archive into a path with spaces and runs it. */
+@Tag("full")
 class ArchiveIT {
     private static final String JAVA = System.getProperty("java.home");
 

@@ -6,6 +6,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -48,6 +49,7 @@ class MainIT {
     }
 
     @Test
+    @Tag("full")
     void shouldKnowHelpAndVersionAsCommands() {
         assertThat(run("version")).isZero();
         assertThat(out.toString()).startsWith("SluiceMQ ");

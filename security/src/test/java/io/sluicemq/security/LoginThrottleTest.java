@@ -6,8 +6,10 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.security.LoginThrottle.Decision;
 import java.time.Duration;
 import java.util.function.IntFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("full")
 class LoginThrottleTest {
 
     private static final Peer ATTACKER = new Peer("192.0.2.7:50123", false);

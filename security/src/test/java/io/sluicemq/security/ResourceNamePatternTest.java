@@ -15,6 +15,7 @@ import net.jqwik.api.Arbitrary;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -126,6 +127,7 @@ class ResourceNamePatternTest {
     }
 
     @Property
+    @Tag("full")
     void shouldMatchSameNamesAsEquivalentRegex(@ForAll("texts") String pattern, @ForAll("names") String name) {
         ResourceNamePattern words = ResourceNamePattern.of(pattern);
         assertThat(ResourceNamePattern.of(PermissionPatterns.REGEX + words.regex()).matches(name))

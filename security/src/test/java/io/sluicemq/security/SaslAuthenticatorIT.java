@@ -25,6 +25,7 @@ import java.util.Set;
 import javax.security.auth.x500.X500Principal;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.CharRange;
 import net.jqwik.api.constraints.NotEmpty;
 import org.junit.jupiter.api.AfterEach;
@@ -121,6 +122,7 @@ class SaslAuthenticatorIT {
 
     /** Few tries, because deriving each user's keys is slow. */
     @Property(tries = 50)
+    @Tag("full")
     void shouldAcceptEveryNameAndPasswordThatPlainCanCarry(
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String name,
             @ForAll @NotEmpty @CharRange(from = 1, to = '\ud7ff') String password) {
@@ -231,6 +233,7 @@ class SaslAuthenticatorIT {
     }
 
     @Property
+    @Tag("full")
     void shouldFailExactlyOnceOnGarbage(@ForAll @NotEmpty byte[] garbage) {
         for (String mechanism : List.of("PLAIN", "AMQPLAIN", "EXTERNAL")) {
             assertRefused(login(mechanism, garbage, LOCAL), null);

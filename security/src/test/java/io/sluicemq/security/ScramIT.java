@@ -23,11 +23,14 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** SCRAM: RFC 5802, RFC 7677. */
+@Tag("full")
+@net.jqwik.api.Tag("full")
 class ScramIT {
 
     /** A failure limit high enough to disable throttling. */

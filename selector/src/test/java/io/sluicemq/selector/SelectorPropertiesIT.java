@@ -12,6 +12,7 @@ import net.jqwik.api.EdgeCasesMode;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** Compares compiled selectors with a naive reference evaluator. */
 class SelectorPropertiesIT {
@@ -25,6 +26,7 @@ class SelectorPropertiesIT {
     }
 
     @Property(tries = 3000, edgeCases = EdgeCasesMode.NONE)
+    @Tag("full")
     void shouldAgreeWithReferenceEvaluator(
             @ForAll("conditions") Meaning condition, @ForAll("properties") Map<String, Object> properties)
             throws InvalidSelectorException {
@@ -49,6 +51,7 @@ class SelectorPropertiesIT {
     }
 
     @Property(tries = 2000)
+    @Tag("full")
     void shouldMatchPatternsAsARegularExpressionDoes(@ForAll("patterns") String pattern, @ForAll("texts") String text)
             throws InvalidSelectorException {
         String regex = "(?s)" + pattern.replace("_", ".").replace("%", ".*");

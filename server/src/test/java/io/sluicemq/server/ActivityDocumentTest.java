@@ -7,9 +7,11 @@ import io.sluicemq.api.blocking.BlockingEpisode;
 import io.sluicemq.api.blocking.BlockingEpisodes;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
 
+@Tag("full")
 class ActivityDocumentTest {
 
     private static final long NOW = 100_000_000;

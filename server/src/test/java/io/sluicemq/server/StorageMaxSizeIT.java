@@ -17,10 +17,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Client-visible behaviour when the journal reaches {@code storage.max-size}. */
+@Tag("full")
 class StorageMaxSizeIT {
 
     private static final int MESSAGES = 1_000;

@@ -17,6 +17,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.lifecycle.AfterTry;
 import net.jqwik.api.lifecycle.BeforeTry;
 import org.junit.jupiter.api.AfterEach;
@@ -75,11 +76,13 @@ class CompactionCrashIT {
     private int payloads;
 
     @Property(tries = 100)
+    @Tag("full")
     void shouldRecoverExactlyAPrefixOfTheOperations(@ForAll long seed) throws IOException {
         run(seed, new SyncMode.Always(), List.of(Loss.values()));
     }
 
     @Property(tries = 40)
+    @Tag("full")
     void shouldLoseNothingInAnySyncModeWhenTheProcessIsKilled(@ForAll long seed) throws IOException {
         run(seed, lazyMode(seed), List.of(Loss.NONE));
     }
@@ -89,6 +92,7 @@ class CompactionCrashIT {
      * be missing.
      */
     @Property(tries = 40)
+    @Tag("full")
     void shouldKeepSyncedRecordsInAnySyncModeAfterPowerLoss(@ForAll long seed) throws IOException {
         run(seed, lazyMode(seed), List.of(Loss.values()));
     }

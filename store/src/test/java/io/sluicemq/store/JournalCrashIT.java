@@ -12,12 +12,14 @@ import java.util.Random;
 import java.util.TreeMap;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.lifecycle.AfterTry;
 import net.jqwik.api.lifecycle.BeforeTry;
 
 /**
  * After seeded faults and crashes, recovery must yield a prefix of the appended records that includes all durable ones.
  */
+@Tag("full")
 class JournalCrashIT {
 
     private LogCapture capture;

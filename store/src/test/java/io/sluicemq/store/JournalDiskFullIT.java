@@ -25,10 +25,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Uses a small tmpfs as a real full disk. Tests that need it are skipped if mounting is not permitted. */
+@Tag("full")
 class JournalDiskFullIT {
 
     private static final int MEBIBYTE = 1 << 20;

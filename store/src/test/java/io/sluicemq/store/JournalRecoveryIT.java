@@ -15,6 +15,7 @@ import net.jqwik.api.lifecycle.AfterTry;
 import net.jqwik.api.lifecycle.BeforeTry;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -121,6 +122,7 @@ class JournalRecoveryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRecoverAllIntactRecordsOfATruncatedFile() throws IOException {
         for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut += 7 * step(cut)) {
             SimulatedDisk copy = new SimulatedDisk();
@@ -188,6 +190,7 @@ class JournalRecoveryIT {
     }
 
     @Property(tries = 500)
+    @net.jqwik.api.Tag("full")
     void shouldNeverReplayDataThatWasNotWritten(@ForAll long seed) throws IOException {
         Random random = new Random(seed);
         writeLog(random);
@@ -245,6 +248,7 @@ class JournalRecoveryIT {
     /** A client can send a payload in which every word looks like the header of a large record. */
     @Test
     @Timeout(20)
+    @Tag("full")
     void shouldScanForgedRecordHeadersQuickly() throws IOException {
         byte[] segment = java.util.Arrays.copyOf(good, 64 << 20);
         java.util.Arrays.fill(segment, (int) end, segment.length, (byte) 0);

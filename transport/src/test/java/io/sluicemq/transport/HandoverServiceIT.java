@@ -152,6 +152,7 @@ class HandoverServiceIT {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("full")
     void shouldStopReadingForABlockedTargetAndReportAReset(boolean drains) throws Exception {
         CompletableFuture<BlockedReader> reader = new CompletableFuture<>();
         b.sessions = wire -> {

@@ -20,6 +20,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -154,6 +155,7 @@ class NettyConnectionTest {
     }
 
     @Property(tries = 60)
+    @Tag("full")
     void shouldPreserveInputAcrossSplitsAndPauses(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 9000) int largestFrame) {
         new NettyConnectionTest().splitAndPause(new Random(seed), largestFrame);

@@ -8,9 +8,11 @@ import io.sluicemq.transport.SocketReadCoalescerTest.Run;
 import io.sluicemq.transport.SocketReadCoalescerTest.SynchronousPeer;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 
 /** Runs the simulation of {@link SocketReadCoalescerTest} with random mixes of pipelining and synchronous clients. */
+@Tag("full")
 class SocketReadCoalescerIT {
 
     @Property(tries = 60)

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Simulates client traffic patterns in virtual time, with zero processing cost. */
@@ -225,6 +226,7 @@ class SocketReadCoalescerTest {
 
     /** With this window, 1 ms delays would cost most of the throughput. */
     @Test
+    @Tag("full")
     void shouldNotSlowDownAPeerWithASmallWindow() {
         for (int window : new int[] {5, 10, 20, 40, 80}) {
             for (long gap : new long[] {10_000, 20_000, 50_000, 100_000}) {

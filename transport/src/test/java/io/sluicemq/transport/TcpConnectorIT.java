@@ -24,9 +24,11 @@ import java.util.concurrent.FutureTask;
 import javax.net.ssl.SSLServerSocket;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class TcpConnectorIT {
 
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();

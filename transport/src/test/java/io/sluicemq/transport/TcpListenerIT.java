@@ -56,6 +56,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Listeners and connections on real sockets, for every available I/O backend, with and without TLS. */
 @ParameterizedClass(name = "{0}, TLS: {1}")
 @MethodSource("backends")
+@Tag("full")
 class TcpListenerIT {
 
     private static final int MEBIBYTE = 1024 * 1024;

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ResourceLedgerTest {
@@ -82,6 +83,7 @@ class ResourceLedgerTest {
     }
 
     @Test
+    @Tag("full")
     void shouldWakeEachWaiterExactlyWhenItsRequestFits() {
         Random random = new Random(1);
         List<Share> shares = new ArrayList<>();

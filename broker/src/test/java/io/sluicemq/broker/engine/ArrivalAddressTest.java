@@ -14,6 +14,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -25,6 +26,7 @@ class ArrivalAddressTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("full")
     void shouldKeepTheKeyThatReachedEachQueueThroughPagingAndARestart(boolean persistent) {
         JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1).withMemory(1 << 20));
         TestClient producer = broker.connect(0);

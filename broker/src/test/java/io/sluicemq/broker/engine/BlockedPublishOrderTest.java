@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -40,6 +41,7 @@ class BlockedPublishOrderTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
+    @Tag("full")
     void shouldKeepTheOrderOfEachProducerInEachQueue(long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         TestBroker broker = new TestBroker(2 + random.nextInt(2));

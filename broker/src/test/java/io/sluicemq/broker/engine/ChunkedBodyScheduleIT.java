@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Interleaves uploads that pause and abort with downloads, checkpoints, compaction and power failures. A confirmed body
  * must be delivered intact, and nothing may remain once the queues are empty. A failure is reproducible from its seed.
  */
+@Tag("full")
 class ChunkedBodyScheduleIT {
 
     private static final int LOOPS = 3;

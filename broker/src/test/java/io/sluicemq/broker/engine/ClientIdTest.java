@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Random;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Identities of clients: AMQP 1.0 {@code sole-connection-for-container}, JMS client ids. */
@@ -110,6 +111,7 @@ class ClientIdTest {
 
     /** Under any schedule of connects and closes, the ID never has two holders and becomes available again. */
     @Property(tries = 200)
+    @Tag("full")
     void shouldHaveOneAtATimeWhateverTheOrder(@ForAll long seed) {
         var random = new Random(seed);
         TestBroker own = new TestBroker(3);

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * messages. No consumer exceeds its credit or receives a message between a drain response and new credit; every drain
  * completes; no consumer with credit starves; each message arrives once. A failure reports its seed.
  */
+@Tag("full")
 class ConsumerCreditScheduleIT {
 
     private static final int STEPS = 300;

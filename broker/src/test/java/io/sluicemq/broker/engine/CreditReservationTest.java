@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -371,6 +372,7 @@ class CreditReservationTest {
     }
 
     @Test
+    @Tag("full")
     void shouldHaveFiftyProducersOfAnAddressAllProceed() {
         first.declares("q", Map.of());
         bytesLimit(1 << 20);

@@ -36,11 +36,13 @@ import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever fills the disk stops at its share, and the journal never becomes full for the others. */
+@Tag("full")
 class DiskShareTest {
 
     private static final int DISK_BYTES = 2 << 20;

@@ -42,6 +42,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Admin queries and actions on manually driven loops. */
@@ -165,6 +166,7 @@ class EngineAdminTest {
 
     /** Neither querying the queues nor merging the results may take an iteration that grows with their number. */
     @Test
+    @Tag("full")
     void shouldQueryAtMostOneBatchOfQueuesPerIteration() {
         int count = 20_000;
         for (int i = 0; i < count; i++) {
@@ -332,6 +334,7 @@ class EngineAdminTest {
 
     /** Each message ends up in exactly one place, for any schedule and with concurrent consumers. */
     @Property(tries = 100)
+    @net.jqwik.api.Tag("full")
     void shouldNeitherLoseNorDuplicateMovedMessages(@ForAll long seed, @ForAll boolean cancels) {
         Random random = new Random(seed);
         EngineAdminTest test = new EngineAdminTest();

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * duplicated, and a drained browser has seen every message. A failure reports its seed.
  */
 @org.junit.jupiter.api.Timeout(300)
+@Tag("full")
 class FilterScheduleIT {
 
     private static final int STEPS = 120;

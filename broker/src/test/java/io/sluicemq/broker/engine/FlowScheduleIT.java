@@ -48,6 +48,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -55,6 +56,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Random clients and full addresses under random schedules: no account exceeds its limit, no producer is blocked
  * without cause, each publish is confirmed once, and all accounts return to zero. The seed reproduces a failure.
  */
+@Tag("full")
 class FlowScheduleIT {
 
     private static final int STEPS = 250;

@@ -38,6 +38,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Each way of freeing capacity, each policy and each kind of account. All accounts must end at zero. */
@@ -271,6 +272,7 @@ class FullAddressCasesTest {
 
     /** On a single loop tasks are called directly, so wake-ups must not recurse. */
     @Test
+    @Tag("full")
     void shouldWakeAHundredThousandProducers() {
         QueueSpec own = new QueueSpec("q", false, true, false, Map.of()); // on its client's loop
         first.<QueueStatus>asks(reply -> first.client.topology().declareQueue(own, reply)).result();

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.Timeout;
  * own result, so that compaction, checkpoints and the storing of blocks overlap with the next action and with crashes.
  */
 @Timeout(900)
+@Tag("full")
 class IndexBlockScheduleIT {
 
     private static final int STEPS = 80;

@@ -19,8 +19,10 @@ import java.util.SplittableRandom;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.ShrinkingMode;
+import net.jqwik.api.Tag;
 
 /** Indexed matching has the same result as evaluating every selector on its own. */
+@Tag("full")
 class IndexedMatchingProperties {
 
     private static final List<String> NAMES = List.of("a", "b", "c");

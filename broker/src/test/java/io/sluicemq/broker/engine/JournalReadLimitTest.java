@@ -9,9 +9,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The limit on one loop's concurrent journal reads. */
+@Tag("full")
 class JournalReadLimitTest {
 
     private final JournaledTestBroker broker = JournaledTestBroker.open(

@@ -13,10 +13,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Forwards between two engines through seeded cuts, crashes, checkpoints and refusals, with a competing consumer. */
+@Tag("full")
 class LinkCrashScheduleIT {
 
     private static final JournaledTestBroker.Setup SETUP = new JournaledTestBroker.Setup(

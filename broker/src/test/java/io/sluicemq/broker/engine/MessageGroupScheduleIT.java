@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * earlier unaccepted messages of the group were last delivered to the same consumer; no message is left at the end. A
  * failure reports its seed.
  */
+@Tag("full")
 class MessageGroupScheduleIT {
 
     private static final int STEPS = 400;

@@ -24,6 +24,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** Subscribers receive copies, and never decide what a name means. */
 class NameMeaningProperties {
@@ -51,6 +52,7 @@ class NameMeaningProperties {
     }
 
     @Property(tries = 300)
+    @Tag("full")
     void shouldNeverRemoveAQueueFromARouteWhenASubscriberIsAdded(@ForAll Declaration declaration,
             @ForAll("destinations") Destination destination, @ForAll("topics") List<String> topics) {
         List<String> before = queuesReached(declaration, destination, topics.subList(0, topics.size() - 1));

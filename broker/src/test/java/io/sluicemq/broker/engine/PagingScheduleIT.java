@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Compares a queue with little memory against a simple model under random paging, requeues, purges and power failures.
  * Every get must match the model and nothing may leak. A failure is reproducible from its seed.
  */
+@Tag("full")
 class PagingScheduleIT {
 
     private static final int STEPS = 1200;

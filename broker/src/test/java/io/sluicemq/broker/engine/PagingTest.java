@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -287,6 +288,7 @@ class PagingTest {
     // ---- purge and delete
 
     @Test
+    @Tag("full")
     void shouldRespondToADeepPurgeOnceItIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
@@ -307,6 +309,7 @@ class PagingTest {
     }
 
     @Test
+    @Tag("full")
     void shouldNotRespondToAPurgeWhenOnlyTheFirstBatchIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);

@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Runs random clients on randomly scheduled loops. Each publish must complete once, each message must be accepted once
  * per queue, order must hold without requeues, and nothing may leak. A failure is reproducible from its seed.
  */
+@Tag("full")
 class RandomScheduleIT {
 
     private static final int CLIENTS = 5;

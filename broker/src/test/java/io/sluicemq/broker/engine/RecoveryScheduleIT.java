@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * once and in order, a durably accepted one must not, and none may be delivered early. A failure is reproducible from
  * its seed.
  */
+@Tag("full")
 class RecoveryScheduleIT {
 
     private static final int LOOPS = 3;

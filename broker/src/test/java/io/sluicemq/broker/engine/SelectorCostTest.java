@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -79,6 +80,7 @@ class SelectorCostTest {
 
     @ParameterizedTest
     @CsvSource({"JMSCorrelationID, false", "JMSMessageID, false", "JMSCorrelationID, true", "requestId, true"})
+    @Tag("full")
     void shouldFindAReplyWithoutReadingTheBacklog(String identifier, boolean restart) {
         IntFunction<String> header = i -> identifier + "='ID:" + i + "'";
         fixture.client.declaresDurable("q", Map.of());

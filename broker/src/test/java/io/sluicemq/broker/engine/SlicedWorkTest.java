@@ -25,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -142,6 +143,7 @@ class SlicedWorkTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("full")
     void shouldCompleteAnXaBranchInSlices(boolean commit) {
         prepare(texts(COUNT), receiveAll());
         client.loop.execute(() -> {
@@ -160,6 +162,7 @@ class SlicedWorkTest {
     /** The checkpoint starts before the commit or after its first slice. The power fails when it is complete. */
     @ParameterizedTest
     @CsvSource({"true, true", "true, false", "false, true", "false, false"})
+    @Tag("full")
     void shouldRecoverAWholeCommitFromACheckpointBetweenSlices(boolean isXa, boolean checkpointFirst) {
         Transaction local = transaction("", "b", isXa ? List.of() : texts(COUNT));
         if (isXa) {

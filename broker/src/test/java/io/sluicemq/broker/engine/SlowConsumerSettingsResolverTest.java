@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.slf4j.LoggerFactory;
@@ -109,6 +110,7 @@ class SlowConsumerSettingsResolverTest {
     /** Rescanning all bindings on each bind would take minutes. */
     @Test
     @Timeout(60)
+    @Tag("full")
     void shouldScaleToManyBindingsPerQueue() {
         at.topicRule("stocks.#", count(SlowConsumerPolicy.DELETE, 10));
         String queue = at.subscription(at.client, "stocks.us");

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -101,6 +102,7 @@ class SpooledPublishTest {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepTheOrderOfMorePublishesThanFitIntoMemory() {
         fill(2500, blocks("q", 1));
         assertThat(confirmed).containsExactly(0);
@@ -252,6 +254,7 @@ class SpooledPublishTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 3, 4, 5, 6, 7, 8})
+    @Tag("full")
     void shouldKeepTheOrderInEachQueueOnAnySchedule(int seed) {
         SplittableRandom random = new SplittableRandom(seed);
         List<String> queues = List.of("a", "b", "c");

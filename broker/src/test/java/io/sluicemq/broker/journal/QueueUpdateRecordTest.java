@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class QueueUpdateRecordTest {
@@ -95,6 +96,7 @@ class QueueUpdateRecordTest {
     }
 
     @Test
+    @Tag("full")
     void shouldRunLengthEncodeEqualSizedMessages() throws MalformedRecordException {
         for (int i = 0; i < 2_000_000; i++) {
             updates.removed(3, 4_096 + 1_088L * i);

@@ -22,6 +22,7 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
@@ -122,6 +123,7 @@ class RecordCodecIT {
     }
 
     @Property(tries = 300)
+    @Tag("full")
     void shouldRoundTripAMessage(@ForAll("messages") Message message, @ForAll @Size(max = 5) long[] queueIds)
             throws MalformedRecordException {
         ByteBuffer payload = MessageRecordTest.encoded(message, queueIds);

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
@@ -46,6 +47,7 @@ class ImmutableMultisetProperties {
     }
 
     @Property(tries = 20)
+    @Tag("full")
     void shouldGrowAndShrinkThroughEverySize(@ForAll @IntRange(max = 3 * ImmutableMultiset.CHUNK) int most) {
         ImmutableMultiset<Integer> bag = ImmutableMultiset.empty();
         List<ImmutableMultiset<Integer>> earlier = new ArrayList<>();

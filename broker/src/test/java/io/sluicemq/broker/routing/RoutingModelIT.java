@@ -18,9 +18,11 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
 import net.jqwik.api.RandomDistribution;
+import net.jqwik.api.Tag;
 import net.jqwik.api.Tuple;
 
 /** Compares the routing table with the reference router after random changes. */
+@Tag("full")
 class RoutingModelIT {
 
     /** A topology change. */

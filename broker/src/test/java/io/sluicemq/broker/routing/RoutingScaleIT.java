@@ -8,9 +8,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Measures large tables by nodes visited and bytes allocated, which do not depend on machine load. */
+@Tag("full")
 class RoutingScaleIT {
 
     private static final int BINDINGS = 100_000;

@@ -16,6 +16,7 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** Compares the lookup by literal prefix with a linear reference implementation. */
 class AddressSettingsProperties {
@@ -44,6 +45,7 @@ class AddressSettingsProperties {
     }
 
     @Property
+    @Tag("full")
     void shouldPreferAnExactName(@ForAll("rules") List<AddressRule> rules, @ForAll("addresses") String name) {
         List<AddressRule> all = new ArrayList<>(rules);
         all.removeIf(rule -> rule.match().equals(name));

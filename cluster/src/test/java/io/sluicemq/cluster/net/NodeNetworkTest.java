@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class NodeNetworkTest {
@@ -39,6 +40,7 @@ class NodeNetworkTest {
     }
 
     @Test
+    @Tag("full")
     void shouldServeMembersWhileUnauthenticatedPeersHoldConnections() throws IOException {
         NodeConnection established = network.connect("a");
         established.call(NodeRequest.STATUS, new byte[] {1});

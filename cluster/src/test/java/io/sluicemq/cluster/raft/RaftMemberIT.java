@@ -26,6 +26,7 @@ import java.util.function.Consumer;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -65,6 +66,7 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     }
 
     @Test
+    @Tag("full")
     void shouldNotApplyAnEntryAfterAHole() {
         createEntry("rejected");
         commit(createEntry("later"));
@@ -74,6 +76,7 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     }
 
     @Test
+    @Tag("full")
     void shouldNotApplyAnEntryFromAnEarlierTerm() throws IOException {
         commit(createEntry("current"));
         byte[] stale = createEntry("stale");

@@ -43,6 +43,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -578,6 +579,7 @@ class ServerConfigTest {
 
     @ParameterizedTest
     @MethodSource("wrong")
+    @Tag("full")
     void shouldReportErrorWithLocation(String yaml, String error) {
         assertThat(problems(yaml)).extracting(ConfigProblem::toString).containsExactly("sluicemq.yaml:" + error);
     }

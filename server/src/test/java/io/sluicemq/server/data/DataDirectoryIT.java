@@ -17,6 +17,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,6 +31,7 @@ class DataDirectoryIT {
     Path temp;
 
     @Test
+    @Tag("full")
     void shouldCreateDirectoryWithFormatFile() throws Exception {
         Path path = temp.resolve("a/b");
 
@@ -140,6 +142,7 @@ class DataDirectoryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldLockWithinProcess() throws Exception {
         Path real = Files.createDirectory(temp.resolve("real"));
         Path link = Files.createSymbolicLink(temp.resolve("link"), real);
@@ -158,6 +161,7 @@ class DataDirectoryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldLockAcrossProcesses() throws Exception {
         try (ChildJvm other = ChildJvm.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
             assertThat(other.nextLine()).isEqualTo("open " + temp);
@@ -173,6 +177,7 @@ class DataDirectoryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNotOpenWhileReadLocked() throws Exception {
         DataDirectory.open(temp).close();
         Files.writeString(temp.resolve("sluicemq.lock"), "999999999\n");
@@ -194,6 +199,7 @@ class DataDirectoryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepLockAfterFailedSecondOpen() throws Exception {
         try (DataDirectory dir = DataDirectory.open(temp)) {
             assertThatThrownBy(() -> DataDirectory.open(temp)).isInstanceOf(DataDirectoryException.class);

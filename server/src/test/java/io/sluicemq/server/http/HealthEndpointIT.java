@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,6 +42,7 @@ class HealthEndpointIT {
     }
 
     @Test
+    @Tag("full")
     void shouldBeLiveAndReady() throws Exception {
         try (SluiceMQ broker = start("");
                 HttpTestClient http = new HttpTestClient(broker).as(null, null)) {
@@ -53,6 +55,7 @@ class HealthEndpointIT {
     }
 
     @Test
+    @Tag("full")
     void shouldStayReadyWhileJournalIsFull() throws Exception {
         try (SluiceMQ broker = start("""
                 data: %s

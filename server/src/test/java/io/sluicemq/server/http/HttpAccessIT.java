@@ -102,6 +102,7 @@ class HttpAccessIT {
     }
 
     @Test
+    @Tag("full")
     void shouldServeEveryDocumentedRoute() {
         http.get("/api/openapi.json").json().path("paths").forEachEntry((path, methods) -> {
             String filled = path.replace("{protocols}", "amqp").replaceAll("\\{[^}]*}", "x");

@@ -10,6 +10,7 @@ import io.sluicemq.testkit.LogCapture;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import tools.jackson.databind.JsonNode;
 
 /** The routes for chosen messages. Each test has its own queues. The JSON in these tests has ^ for a quotation mark. */
+@Tag("full")
 class HttpMessagesIT {
 
     private static final String QUEUES = "/api/queues/%2F/";

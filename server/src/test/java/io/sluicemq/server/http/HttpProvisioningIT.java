@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -99,6 +100,7 @@ class HttpProvisioningIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRevealNothingOfAnotherTenantOnAnyRoute() throws Exception {
         put("queues/shop/own", "{}");
         put("queues/%2F/classified", "{}");
@@ -128,6 +130,7 @@ class HttpProvisioningIT {
 
     /** The Terraform provider compares what it reads with what it has written. */
     @Test
+    @Tag("full")
     void shouldReturnPermissionsAsTheyWereWritten() {
         put("users/managed", "{'tags':'','password':''}");
         for (String regex : List.of("", ".*", "^.*$", "^$", "^(orders|amq[.]gen).*", "^{username}-", "regex:a", "#")) {

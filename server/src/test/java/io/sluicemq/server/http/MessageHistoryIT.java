@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** Trace and replay over HTTP. Each test has its own queues and IDs. */
+@Tag("full")
 class MessageHistoryIT {
     private static HistoryFixture shared;
     private static Channel channel;
@@ -192,7 +193,6 @@ class MessageHistoryIT {
     }
 
     @Test
-    @Tag("full")
     void shouldStoreABodyOnceAndGiveUpTheOldestPart(@TempDir Path directory) throws Exception {
         try (HistoryFixture own = new HistoryFixture(directory, "storage: {segment-size: 1MiB, max-size: 64MiB}")) {
             own.declare("q", Map.of());

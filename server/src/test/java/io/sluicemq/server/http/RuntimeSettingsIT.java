@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
@@ -88,6 +89,7 @@ class RuntimeSettingsIT {
     }
 
     @Test
+    @Tag("full")
     void shouldApplyPoliciesToExistingQueuesAndKeepThemAfterACrash() throws Exception {
         restart("data", "");
         Channel channel = connect("/");
@@ -160,6 +162,7 @@ class RuntimeSettingsIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRecoverVirtualHostsAndOverrides() throws Exception {
         restart("data", "");
         assertThat(http.put("/api/vhosts/shop", "{\"tags\":\"a, b\"}").status()).isEqualTo(201);
@@ -191,6 +194,7 @@ class RuntimeSettingsIT {
     }
 
     @Test
+    @Tag("full")
     void shouldDeleteEverythingInVirtualHostThatIsInUse() throws Exception {
         String yaml = """
                 users: [{name: guest, password: guest, role: administrator}]

@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -68,6 +69,7 @@ class UsersFileTest {
     }
 
     @Test
+    @Tag("full")
     void shouldRoundTripNamesThatYamlTreatsSpecially() throws Exception {
         for (String name : List.of("null", "007", " a ", "*a", "a \u2028 b\u2029", "\u00a0\ufeff\uffff", "\ud800")) {
             assertThat(file.change(users -> users.with(USER, List.of(user(name))))).as(name).isEqualTo(file.read());

@@ -8,9 +8,11 @@ import com.tngtech.archunit.lang.ArchRule;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Verifies on sample classes that each rule detects violations and accepts valid code. */
+@Tag("full")
 class ArchitectureRulesTest {
     private static final String SAMPLES = "io.sluicemq.architecture.samples";
     private static final Map<String, JavaClasses> IMPORTED = new HashMap<>();

@@ -7,9 +7,11 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks production classes against the architecture rules, and the module table against the build. */
+@Tag("full")
 class ArchitectureTest {
     /** Packages whose objects are confined to one event loop. */
     private static final String[] OWNED_BY_LOOPS =

@@ -10,9 +10,11 @@ import com.tngtech.archunit.core.domain.JavaCodeUnitAccess;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Authorization reads the recorded kind and owner of a resource, because a client can choose the form of a name. */
+@Tag("full")
 class AuthorizationRulesTest {
     private static final String AUTHORIZER = "io.sluicemq.broker.session.Authorizer";
 

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A message leaves a queue through one method that takes a reason, and only a consumer's receipt counts as consumed. */
+@Tag("full")
 class MessageRemovalRulesTest {
 
     /** Returns the methods that use a field or a method, as {@code Class.method}. */

@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaAccess;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Whatever the broker publishes for a client has a user and a route, and passes admission control. */
+@Tag("full")
 class PublishPathRulesTest {
     private static final String BROKER = "io.sluicemq.broker.";
 

@@ -4,9 +4,11 @@ import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The parts of a queue are public only to cross its subpackages; the rest of the broker goes through Queue. */
+@Tag("full")
 class QueueEncapsulationTest {
     private static final String QUEUE = "io.sluicemq.broker.queue";
 

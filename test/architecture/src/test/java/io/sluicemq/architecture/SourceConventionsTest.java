@@ -42,14 +42,16 @@ class SourceConventionsTest {
 
     private static List<String> unusedImports(String source) {
         int body = source.indexOf('\n', source.lastIndexOf("\nimport ") + 1) + 1;
+        String code =
+                " " + source.substring(0, Math.max(0, source.indexOf("\nimport "))) + " " + source.substring(body);
         return IMPORT.matcher(source).region(0, body).results()
-                .filter(line -> !containsWord(source, body, line.group(1)))
+                .filter(line -> !containsWord(code, line.group(1)))
                 .map(MatchResult::group)
                 .toList();
     }
 
-    private static boolean containsWord(String source, int from, String word) {
-        for (int at = source.indexOf(word, from); at >= 0; at = source.indexOf(word, at + 1)) {
+    private static boolean containsWord(String source, String word) {
+        for (int at = source.indexOf(word); at >= 0; at = source.indexOf(word, at + 1)) {
             if (!Character.isJavaIdentifierPart(source.charAt(at - 1))
                     && !Character.isJavaIdentifierPart(source.charAt(at + word.length()))) {
                 return true;

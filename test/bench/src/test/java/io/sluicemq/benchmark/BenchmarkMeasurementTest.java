@@ -2,11 +2,9 @@ package io.sluicemq.benchmark;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.json.JsonMapper;
 
-@Tag("full")
 class BenchmarkMeasurementTest {
 
     private static BenchmarkMeasurement read(String problem) {

@@ -11,10 +11,12 @@ import io.sluicemq.server.config.LimitConfigKeys;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The examples of docs/guides/embedding.md. */
+@Tag("full")
 class EmbeddedTest {
 
     @TempDir

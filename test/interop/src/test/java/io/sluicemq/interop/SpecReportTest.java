@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.platform.commons.support.AnnotationSupport;
 import org.junit.platform.commons.support.HierarchyTraversalMode;
@@ -23,6 +24,7 @@ import org.junit.platform.commons.support.ReflectionSupport;
  * an AMQP 0-9-1 method or a behavioural section of AMQP 1.0 has no test. AMQP 1.0 coverage includes the protocol module
  * and the hostile-client tests whose names start with {@code Amqp10}.
  */
+@Tag("full")
 class SpecReportTest {
 
     private static final Path REPORT = Path.of("target", "spec-coverage.md");

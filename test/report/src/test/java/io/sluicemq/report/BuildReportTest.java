@@ -26,9 +26,11 @@ class BuildReportTest {
     void shouldListSkippedTestsWithTheirPrerequisite() throws IOException {
         assertThat(report(MISSING_PIKA, Instant.EPOCH, false)).isZero();
         assertThat(output.toString().lines()).containsExactly(
+                "Tests run by module:", "       1    test/interop",
                 "Test time by module:", "     1.5 s  test/interop",
                 "Slowest test classes:", "     1.5 s  a.PikaTest",
-                "Skipped tests, by reason:", "  Missing prerequisite: python3-pika", "      a.PikaTest (1)");
+                "Skipped tests, by reason:", "  Missing prerequisite: python3-pika", "      a.PikaTest (1)",
+                "Tests run in the full tier: 1");
     }
 
     @Test
@@ -48,11 +50,17 @@ class BuildReportTest {
         assertThat(output.toString()).contains("No tests were skipped.");
     }
 
+    @Test
+    void shouldFailIfTheBuildHasIgnoredAFailure() throws IOException {
+        assertThat(report("<failure/>", Instant.EPOCH, false)).isOne();
+        assertThat(output.toString()).contains("Classes with failed tests: [a.PikaTest]");
+    }
+
     private int report(String skipped, Instant buildStart, boolean strict) throws IOException {
         Path reports = Files.createDirectories(project.resolve("test/interop/target/failsafe-reports"));
         Files.writeString(reports.resolve("TEST-a.PikaTest.xml"),
                 "<testsuite name='a.PikaTest' time='1.5'><testcase classname='a.PikaTest'>" + skipped
-                        + "</testcase></testsuite>");
-        return BuildReport.print(project, buildStart, strict, new PrintStream(output));
+                        + "</testcase><testcase classname='a.PikaTest'/></testsuite>");
+        return BuildReport.print(project, buildStart, strict, "full", new PrintStream(output));
     }
 }

@@ -13,6 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs a fixed set of seeds in each build; the simulation campaign runs more. */
+@Tag("full")
 class SimulationTest {
 
     private static final long STEPS = 2000;

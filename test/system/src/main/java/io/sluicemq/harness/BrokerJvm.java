@@ -58,7 +58,8 @@ public final class BrokerJvm {
     }
 
     private static List<String> cacheOptions() throws IOException, InterruptedException {
-        if (!PACKAGED) {
+        // The default tier starts too few brokers to repay the training.
+        if (!PACKAGED || "default".equals(System.getProperty("test.tier"))) {
             return List.of();
         }
         Path directory = Checkout.root().resolve("target/aot-cache");

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
@@ -96,6 +97,7 @@ class ArrivalAndRemovalTest {
     }
 
     @Test
+    @Tag("full")
     void shouldRetryOnlyInTheQueueThatFailed() throws Exception {
         broker.reload(Set.of(new DivertRule("orders", "audit", false, false)));
         stomp.subscribe("orders", "/queue/orders", "ack", "client");

@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Broker and client behaviour when the disk is full or a write fails. */
+@Tag("full")
 class FullDiskTest {
 
     private static final String QUEUE = "orders";

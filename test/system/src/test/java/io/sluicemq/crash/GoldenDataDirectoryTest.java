@@ -23,10 +23,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Every broker must read the format 3 data that {@link GoldenDataDirectory} wrote. Each test uses its own queues. */
+@Tag("full")
 class GoldenDataDirectoryTest {
 
     private static final Path ARCHIVE =

@@ -25,6 +25,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restarts brokers on intact and modified data directories. */
+@Tag("full")
 class RestartTest {
 
     private static final String QUEUE = "orders";
@@ -83,7 +84,6 @@ class RestartTest {
     /** LavinMQ #1910: starting with a fully acknowledged segment crashed on first use. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    @Tag("full")
     void shouldStartWithAFullyAcknowledgedJournal(boolean graceful) throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 1_000, 100);
@@ -253,7 +253,6 @@ class RestartTest {
     }
 
     @Test
-    @Tag("full")
     void shouldNotModifyAJournalDirectoryWithUnknownFiles() throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);

@@ -41,6 +41,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Missing segments, corrupt messages, repair, backup and a full journal, as an operator sees them. */
+@Tag("full")
 class StorageFaultTest {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -36,6 +36,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Large messages (§2.6.14) and abusive AMQP 1.0 clients (§2.6.7) on a broker with a small heap. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("full")
 class Amqp10MemoryTest {
 
     private static final int MIB = 1 << 20;

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -100,6 +101,7 @@ class BrokenFramesTest {
 
     @ParameterizedTest(name = "{1}, {0}")
     @MethodSource("wrongFramesInEachState")
+    @Tag("full")
     void shouldCloseWithErrorAndLogOnce(String state, String wrong) throws IOException {
         try (RawAmqp091Client peer = RawAmqp091Client.dial(broker.port())) {
             peer.send(RawFrames.join(STATES.get(state).toArray(byte[][]::new)));

@@ -3,9 +3,11 @@ package io.sluicemq.hostile;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A short run of the frame fuzzer. */
+@Tag("full")
 class FrameFuzzCampaignTest {
 
     @Test

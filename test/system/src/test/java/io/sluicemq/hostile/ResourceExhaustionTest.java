@@ -14,9 +14,11 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Clients that exhaust resource limits, create message cycles or disconnect mid-operation. */
+@Tag("full")
 class ResourceExhaustionTest {
 
     private final LeakCheckedBroker broker = new LeakCheckedBroker();

@@ -26,12 +26,14 @@ import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A broker with default limits refuses excessive definitions, and its live heap stays within their budget. */
+@Tag("full")
 class TopologyFloodTest {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -11,6 +11,7 @@ import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.TopCommand;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,6 +49,7 @@ class UsageErrorHandlerTest {
         "declare teapot a                | unknown command 'teapot': expected address, binding, exchange, queue or vhost",
         "status --user                   | --user requires a value: expected NAME"
     })
+    @Tag("full")
     void shouldExplainUsageErrors(String line, String expected) {
         assertThat(run(line.strip())).as(err.toString()).isEqualTo(2);
 
@@ -59,6 +61,7 @@ class UsageErrorHandlerTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"status --password s3cret", "status --password=s3cret", "get --password s3cret queues"})
+    @Tag("full")
     void shouldNeverEchoPassword(String line) {
         assertThat(run(line)).isEqualTo(2);
 

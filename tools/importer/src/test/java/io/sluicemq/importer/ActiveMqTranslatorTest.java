@@ -3,6 +3,7 @@ package io.sluicemq.importer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ActiveMqTranslatorTest extends ImportFixture {
@@ -157,6 +158,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
     }
 
     @Test
+    @Tag("full")
     void shouldGrantNoMoreThanTheAuthorizationMap() throws IOException {
         String plugins = """
                 <plugins><simpleAuthenticationPlugin><users>

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ArtemisTranslatorTest extends ImportFixture {
@@ -211,6 +212,7 @@ class ArtemisTranslatorTest extends ImportFixture {
     }
 
     @Test
+    @Tag("full")
     void shouldExceptTheNamesThatAMoreSpecificRuleRestricts() throws IOException {
         convert("broker.xml", """
                 <security-setting match="#"><permission type="send" roles="staff,admins"/></security-setting>

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -115,6 +116,7 @@ class ConfigImporterIT extends ImportFixture {
     }
 
     @Test
+    @Tag("full")
     void shouldIncludeAFileRepeatedlyUpToALimit() throws IOException {
         Files.writeString(directory.resolve("part"), "<max-size-bytes>1</max-size-bytes>");
         String setting = "<address-setting match='%s'><xi:include href='part'/></address-setting>\n";

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Random;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 import net.jqwik.api.lifecycle.BeforeTry;
@@ -46,6 +47,7 @@ class PagedIndexIT {
     }
 
     @Property(tries = 150)
+    @Tag("full")
     void shouldBehaveLikeAList(@ForAll @Size(max = 60) List<@IntRange(max = 12) Integer> steps, @ForAll long seed)
             throws MalformedRecordException {
         Random random = new Random(seed);
@@ -340,6 +342,7 @@ class PagedIndexIT {
     }
 
     @Property(tries = 200)
+    @Tag("full")
     void shouldRejectATruncatedBlock(@ForAll @IntRange(min = 1, max = 200) int many, @ForAll long seed) {
         append(many, new Random(seed));
         ByteBuffer block = ByteBuffer.allocate(8_000);

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.NoSuchElementException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class PagedIndexTest {
@@ -57,6 +58,7 @@ class PagedIndexTest {
     }
 
     @Test
+    @Tag("full")
     void shouldEncodeMessagesOfOneSizeInSmallBlocksOfLimitedLength() throws MalformedRecordException {
         append(0, 3_000_000);
         PagedIndex.IndexSnapshot snapshot = backlog.snapshot();

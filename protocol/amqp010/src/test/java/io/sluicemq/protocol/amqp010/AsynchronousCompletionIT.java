@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.protocol.amqp010.codec.StructType;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The points i1 to i5, r1 and r2 of QPID-2921, "Improvements to asynchronous completion", on the wire. */
@@ -101,6 +102,7 @@ class AsynchronousCompletionIT {
 
     /** r1: a cluster replicates the store, so every kind of command that waits for the store waits for the cluster. */
     @Test
+    @Tag("example-asynchronous-completion")
     void shouldLetTheStoreHoldEveryKindOfCommand() {
         WirePeer peer = broker.connect();
         broker.holdStore();

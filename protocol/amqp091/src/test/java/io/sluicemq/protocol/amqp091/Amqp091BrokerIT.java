@@ -29,6 +29,7 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Connections to the real broker engine, on manually driven loops. */
@@ -224,6 +225,7 @@ class Amqp091BrokerIT {
 
     /** No client behaviour, schedule or disconnect causes a leak or an exception. */
     @Property(tries = 60)
+    @Tag("full")
     void shouldLeakNothingUnderRandomOperations(@ForAll long seed) {
         Random random = new Random(seed);
         List<RandomClient> clients = new ArrayList<>();

@@ -17,8 +17,10 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** No sequence of publishes, closes, opens and freed capacity loses a message, repeats a notification or leaks. */
+@Tag("full")
 class Amqp091FullAddressFuzzIT {
 
     private static final int MAX_BYTES = 100 * KIB;

@@ -22,6 +22,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -186,6 +187,7 @@ class ChannelPublishHandlerTest {
     }
 
     @Test
+    @Tag("full")
     void shouldBoundIncompleteMessagesOfAConnection() {
         peer = Amqp091TestPeer.connected(loop, broker, withMaxMessageBytes(10 << 20),
                 Amqp091TestPeer.capabilities());

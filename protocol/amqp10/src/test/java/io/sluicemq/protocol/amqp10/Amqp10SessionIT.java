@@ -17,6 +17,7 @@ import org.apache.qpid.protonj2.types.transport.End;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.SessionError;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sessions and their windows (1.0 §2.5, §2.7.2, §2.7.8). */
@@ -237,6 +238,7 @@ class Amqp10SessionIT {
 
     /** C055: transfer IDs and delivery IDs wrap around. */
     @Test
+    @Tag("full")
     void shouldHandleSerialNumberWraparound() {
         long start = 0xFFFF_FFFFL - 9;
         peer.send(0, Amqp10TestPeer.begin().setNextOutgoingId(start));
@@ -305,6 +307,7 @@ class Amqp10SessionIT {
 
     /** Attach frames are retained for the link's lifetime and count against the connection's limit. */
     @Test
+    @Tag("full")
     void shouldRefuseLinksThatTakeTooMuchMemory() {
         peer.begin(0);
         for (int i = 0; i < 400; i++) {

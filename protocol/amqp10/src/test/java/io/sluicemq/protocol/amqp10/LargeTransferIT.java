@@ -19,6 +19,7 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Messages that arrive in chunks, with a 64 MiB message memory limit. */
@@ -165,6 +166,7 @@ class LargeTransferIT {
     }
 
     @Test
+    @Tag("full")
     void shouldPauseReadingWhileAPeerSpendsRevokedCreditDuringAnAlarm() {
         Amqp10TestPeer sender = connect();
         assertThat(sender.attachSender(0, "q")).isGreaterThan(80);

@@ -29,10 +29,12 @@ import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Connections on two event loops steal links from each other under random schedules. No claim may hang or leak. */
+@Tag("full")
 class LinkRegistryRaceIT {
 
     private static final int RECEIVER = 0;

@@ -21,10 +21,12 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Connections attach, steal, detach and lose a receiving link in random order. Each message is consumed once. */
+@Tag("full")
 class LinkRegistryScheduleIT {
 
     private static final int MESSAGES = 40;

@@ -12,10 +12,12 @@ import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Detach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** An attach must succeed even if it races with the deletion of the shared non-durable subscription. */
+@Tag("full")
 class SharedVolatileScheduleTest {
 
     static List<Integer> seeds() {

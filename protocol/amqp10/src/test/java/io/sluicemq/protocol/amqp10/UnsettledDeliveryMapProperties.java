@@ -9,10 +9,12 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
 /** Compares the serial-number map (1.0 §2.8.10) with a sorted map. */
+@Tag("full")
 class UnsettledDeliveryMapProperties {
 
     private UnsettledDeliveryMap<Integer> unsettled;

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -45,6 +46,7 @@ class MqttConnectionTest extends MqttFixture {
 
     /** An exception on an event loop fails the test, and so does a leak. */
     @Test
+    @Tag("full")
     void shouldSurviveDamageOrACloseAtEveryOffset() {
         byte[] input = conversation("c");
         for (int at = 0; at < input.length; at++) {

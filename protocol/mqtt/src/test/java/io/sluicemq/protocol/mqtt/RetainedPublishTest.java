@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -111,6 +112,7 @@ class RetainedPublishTest extends MqttFixture {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 3000})
+    @Tag("full")
     void shouldBoundQos0DuringADiskAlarm(int topics) {
         MqttWireClient client = connect("p");
         client.subscribe("commands");
@@ -129,6 +131,7 @@ class RetainedPublishTest extends MqttFixture {
 
     @ParameterizedTest
     @ValueSource(ints = {0, QOS_1})
+    @Tag("full")
     void shouldReachThoseWhoSubscribeWhileItWaitsForAJournalBuffer(int qos) {
         MqttWireClient publisher = connect("p");
         MqttWireClient late = MqttWireClient.connectTransient(broker, "late");

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -100,6 +101,7 @@ class RetainedSnapshotTest extends MqttFixture {
 
     @ParameterizedTest
     @CsvSource({"0, false", "2, false", "0, true", "2, true"})
+    @Tag("full")
     void shouldKeepTheOrderOfATopicUnderAnySchedule(int qos, boolean subscribedBefore) {
         int last = 30;
         for (int seed = 0; seed < 40; seed++) {

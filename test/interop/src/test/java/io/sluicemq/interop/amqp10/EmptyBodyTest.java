@@ -27,12 +27,14 @@ import org.apache.qpid.protonj2.types.messaging.Section;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Missing and empty bodies, sent as raw frames because JMS libraries do not produce them. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
+@Tag("full")
 class EmptyBodyTest {
 
     private static final List<List<Section<?>>> BODIES = List.of(

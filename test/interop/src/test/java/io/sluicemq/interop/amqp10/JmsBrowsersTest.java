@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Queue browsers with Qpid JMS. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no browsers")
+@Tag("full")
 class JmsBrowsersTest {
 
     private static List<String> browse(QueueBrowser browser) throws JMSException {

@@ -53,6 +53,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** A full queue blocks only its own Qpid JMS producers, never exceeds its limit, and parks few messages. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no limit that producers wait for")
+@Tag("full")
 class JmsFullAddressTest {
 
     private static final int LIMIT = 100;

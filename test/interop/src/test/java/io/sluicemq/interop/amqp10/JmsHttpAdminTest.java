@@ -22,9 +22,11 @@ import java.util.Base64;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Inspecting and closing JMS clients through the HTTP API. */
+@Tag("full")
 class JmsHttpAdminTest {
 
     private final HttpClient http = HttpClient.newHttpClient();

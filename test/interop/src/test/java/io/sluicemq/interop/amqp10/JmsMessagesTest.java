@@ -37,6 +37,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import org.apache.qpid.jms.JmsQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -47,6 +48,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** All JMS message types and sizes, between Qpid JMS clients and with AMQP 0-9-1 clients. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
+@Tag("full")
 class JmsMessagesTest {
 
     private static void setAll(Message message) throws JMSException {

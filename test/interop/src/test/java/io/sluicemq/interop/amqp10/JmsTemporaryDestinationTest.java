@@ -27,12 +27,14 @@ import jakarta.jms.TemporaryQueue;
 import jakarta.jms.TemporaryTopic;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Temporary queues and topics with Qpid JMS: request-reply, access and lifetime. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
+@Tag("full")
 class JmsTemporaryDestinationTest {
 
     /** Replies to each request at its reply-to destination. */

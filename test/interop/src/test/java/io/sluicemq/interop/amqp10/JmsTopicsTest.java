@@ -28,6 +28,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.jms.JmsTopic;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** All kinds of topic subscriptions with Qpid JMS. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
+@Tag("full")
 class JmsTopicsTest {
 
     private static final String SUBSCRIPTION = "news";

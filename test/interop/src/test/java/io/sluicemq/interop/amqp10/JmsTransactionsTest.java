@@ -37,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Transacted sessions with Qpid JMS. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no transactions in AMQP 1.0")
+@Tag("full")
 class JmsTransactionsTest {
 
     private static final int ROUNDS = 5_000;

@@ -36,7 +36,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Explicit session transactions with protonj2-client. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no transactions in AMQP 1.0")
-@Tag("full")
 class ProtonTransactionsTest {
 
     @ParameterizedTest

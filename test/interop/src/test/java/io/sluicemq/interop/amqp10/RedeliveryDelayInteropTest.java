@@ -21,11 +21,13 @@ import java.util.List;
 import java.util.Map;
 import org.apache.qpid.jms.JmsQueue;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Failed deliveries back off on both protocols. The delay outlasts each test, which ends it with a reload. */
+@Tag("full")
 class RedeliveryDelayInteropTest {
 
     enum DeliveryFailure {

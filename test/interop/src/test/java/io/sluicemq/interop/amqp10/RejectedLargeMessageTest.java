@@ -29,12 +29,14 @@ import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Data;
 import org.apache.qpid.protonj2.types.messaging.Header;
 import org.apache.qpid.protonj2.types.transport.Disposition;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Rejected and aborted large durable messages leave nothing in memory or on disk. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "restarts the broker")
+@Tag("full")
 class RejectedLargeMessageTest {
 
     private static final int BYTES = 10 << 20;

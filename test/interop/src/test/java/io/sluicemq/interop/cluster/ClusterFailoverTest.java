@@ -46,6 +46,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills and pauses the processes of a cluster. */
+@Tag("full")
 class ClusterFailoverTest {
 
     private EmbeddedCluster cluster;
@@ -183,7 +184,6 @@ class ClusterFailoverTest {
     }
 
     @Test
-    @Tag("full")
     void shouldReleaseTheClientsOfASilentFollower() throws Exception {
         BrokerProcess follower = cluster.fork("b");
         cluster.start("c");

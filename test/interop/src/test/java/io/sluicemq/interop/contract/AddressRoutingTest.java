@@ -24,10 +24,12 @@ import org.apache.qpid.protonj2.client.Message;
 import org.apache.qpid.protonj2.client.Receiver;
 import org.apache.qpid.protonj2.client.Sender;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Filters, clashes, limits and upgrades of addresses. {@link RoutingMatrixTest} covers the plain cases. */
+@Tag("full")
 class AddressRoutingTest {
 
     @TempDir

@@ -158,6 +158,7 @@ class BlockedDestinationTest {
     /** The free queue is a logger of all topics, so the blocked messages are routed to it too. MQTT has no transactions. */
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldPublishToAnotherTopicOverMqtt(Cause cause) throws Exception {
         block(cause);
         try (RawMqttClient gateway = new RawMqttClient(broker.amqpPort(), 5, ContractFixture.TIMEOUT)) {

@@ -20,6 +20,7 @@ import java.util.stream.Stream;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The conventions that must hold between the clients of different brokers. */
+@Tag("full")
 class CrossClientConventionTest {
     private static final long TIMEOUT_MILLIS = 15_000;
     private static final long TTL_MILLIS = 3_600_000;

@@ -24,6 +24,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Every client logs in with a token and with an LDAP password. */
+@Tag("full")
 class ExternalLoginTest {
 
     private static TestIssuer issuer;

@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 
 /** Selectors, no-local, browsers and message groups. */
 class FilterContractTest {
@@ -199,6 +200,7 @@ class FilterContractTest {
 
     @Contract(ContractFeature.SELECTORS)
     @Spec("1.0 §3.5.8")
+    @Tag("full")
     void shouldNotBlockOthersWhenASelectorMatchesNothing(ContractFixture fixture) throws Exception {
         ContractDestination queue = fixture.queue();
         ContractConnection connection = fixture.connect();

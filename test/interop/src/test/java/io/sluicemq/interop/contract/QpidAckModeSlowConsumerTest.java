@@ -20,6 +20,7 @@ import javax.jms.MessageConsumer;
 import javax.jms.Session;
 import org.apache.qpid.client.AMQSession;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -42,6 +43,7 @@ class QpidAckModeSlowConsumerTest {
         "0-10," + PRE_ACKNOWLEDGE,
         "0-10," + NO_ACKNOWLEDGE
     })
+    @Tag("example-slow-consumer")
     void shouldDisconnectASlowSubscriber(String version, int mode) throws Exception {
         Connection connection = connect(version, mode);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
@@ -57,6 +59,7 @@ class QpidAckModeSlowConsumerTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"0-8", "0-9", "0-91"})
+    @Tag("full")
     void shouldDisconnectASlowListenerThatSuspendsItsChannel(String version) throws Exception {
         Connection connection = connect(version, NO_ACKNOWLEDGE);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
@@ -86,6 +89,7 @@ class QpidAckModeSlowConsumerTest {
 
     /** The client stops and restarts the flow as its buffer fills and drains. */
     @Test
+    @Tag("full")
     void shouldDisconnectASlowListenerWithoutAcknowledgementsOnAmqp010() throws Exception {
         Connection connection = connect("0-10", NO_ACKNOWLEDGE, 10);
         BlockingQueue<JMSException> problems = QpidClient.problems(connection);
@@ -112,6 +116,7 @@ class QpidAckModeSlowConsumerTest {
     /** The client buffers without a limit and sends nothing, so it looks like a fast consumer. */
     @ParameterizedTest
     @ValueSource(strings = {"0-8", "0-9", "0-91"})
+    @Tag("full")
     void shouldRetainNothingForAReceiverThatGivesNoFeedback(String version) throws Exception {
         Connection connection = connect(version, NO_ACKNOWLEDGE);
         try {

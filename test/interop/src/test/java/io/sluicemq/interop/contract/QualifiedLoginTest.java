@@ -8,11 +8,13 @@ import jakarta.jms.Connection;
 import jakarta.jms.Session;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Core and OpenWire have no field for the virtual host, so the user name selects it. */
+@Tag("full")
 class QualifiedLoginTest {
     private static final String CONFIGURATION = """
             virtual-hosts: [/, a, b]

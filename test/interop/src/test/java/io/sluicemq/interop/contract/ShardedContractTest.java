@@ -4,6 +4,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Tag;
 
 /** The contracts that depend most on the handover between shards. {@code -Dcontract.shards=true} runs all that way. */
+@Tag("full")
 class ShardedContractTest {
 
     @Nested
@@ -13,6 +14,5 @@ class ShardedContractTest {
     class Xa extends XaContractTest {}
 
     @Nested
-    @Tag("full")
     class FullAddresses extends FullAddressContractTest {}
 }

@@ -32,7 +32,9 @@ class SupportTableTest {
         Stream<ContractFeature> tested = ReflectionSupport.streamAllClassesInPackage(
                 getClass().getPackageName(), _ -> true, name -> name.endsWith("Test"))
                 .flatMap(type -> Stream.of(type.getDeclaredMethods()))
-                .filter(method -> method.isAnnotationPresent(Contract.class) && !method.isAnnotationPresent(Tag.class))
+                .filter(method -> method.isAnnotationPresent(Contract.class))
+                .filter(method -> Stream.of(method.getAnnotationsByType(Tag.class))
+                        .noneMatch(tag -> tag.value().equals("extended")))
                 .map(method -> method.getAnnotation(Contract.class).value());
 
         assertThat(tested).contains(ContractFeature.values());

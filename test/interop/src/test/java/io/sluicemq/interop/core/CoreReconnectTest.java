@@ -16,6 +16,7 @@ import org.apache.activemq.artemis.api.core.client.ServerLocator;
 import org.apache.activemq.artemis.api.core.client.SessionFailureListener;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnection;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CoreReconnectTest extends CoreTestBase {
     @ParameterizedTest
     @ValueSource(strings = {"failoverAttempts=-1&useTopologyForLoadBalancing=false", "ha=true&reconnectAttempts=-1"})
+    @Tag("full")
     void shouldAnswerCommitsAfterAReconnect(String options) throws Exception {
         start("");
         TcpProxy proxy = TcpProxy.to(server.amqpPort());

@@ -103,6 +103,7 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @ParameterizedTest
     @CsvSource({"queue, 10", "queue, 65536", "topic, 10", "topic, 65536"})
+    @Tag("example-producer-credits")
     void shouldBlockAtTheLimit(String kind, int window) throws Exception {
         limit(kind, "BLOCK");
         List<MessageConsumer> consumers = consumers(kind);
@@ -116,6 +117,7 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @ParameterizedTest
     @CsvSource({"queue, 10", "queue, 65536", "topic, 10", "topic, 65536"})
+    @Tag("full")
     void shouldPageWithoutBlocking(String kind, int window) throws Exception {
         limit(kind, "PAGE");
         List<MessageConsumer> consumers = consumers(kind);
@@ -126,6 +128,7 @@ class ProducerCreditsTest extends CoreTestBase {
     /** A producer that waits for credit has no blocked send, so nothing is deferred and confirmed later. */
     @ParameterizedTest
     @CsvSource({"HORNETQ, 1", "HORNETQ, 10", "ARTEMIS, 1", "ARTEMIS, 10"})
+    @Tag("full")
     void shouldGrantCreditOnlyAgainstCapacity(CoreClient client, int producers) throws Exception {
         limit("queue", "BLOCK");
         Connection connection = connect(client, Map.of());
@@ -159,6 +162,7 @@ class ProducerCreditsTest extends CoreTestBase {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepTheLimitWithFiftyProducers() throws Exception {
         limit("queue", "BLOCK");
         MessageConsumer consumer = consumers("queue").getFirst();
@@ -179,6 +183,7 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @ParameterizedTest
     @ValueSource(ints = 20)
+    @Tag("full")
     void shouldNotBeStarvedByIdleProducers(int idle) throws Exception {
         limit("queue", "BLOCK");
         List<MessageConsumer> consumers = consumers("queue");
@@ -231,6 +236,7 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldStopAProducerOfLargeMessages(CoreClient client) throws Exception {
         start("address-settings: [{match: exampleQueue, max-size-bytes: 200000, address-full-policy: BLOCK}]");
         Session session = session(client, Map.of());
@@ -255,6 +261,7 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldNotConfirmABlockedSendAfterAReconnect(CoreClient client) throws Exception {
         start("address-settings: [{match: exampleQueue, max-size-bytes: 6000, address-full-policy: BLOCK}]");
         Connection connection =
@@ -288,6 +295,7 @@ class ProducerCreditsTest extends CoreTestBase {
 
     @ParameterizedTest
     @ValueSource(ints = {DEFAULT_WINDOW, -1})
+    @Tag("full")
     void shouldReceiveChunksThatAreThemselvesLarge(int window) throws Exception {
         start("limits: {message-memory: 64MiB}");
         Session session =
@@ -297,6 +305,7 @@ class ProducerCreditsTest extends CoreTestBase {
     }
 
     @Test
+    @Tag("full")
     void shouldSendLargeMessagesBesideAnAbandonedOne() throws Exception {
         start("limits: {message-memory: 16MiB}");
         Connection connection = connect(CoreClient.ARTEMIS, Map.of("ProducerWindowSize", -1));

@@ -21,6 +21,7 @@ import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The address-full policies as observed by a publisher. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no address limits")
+@Tag("full")
 class AddressFullPolicyInteropTest {
 
     private static final int LIMIT = 10;

@@ -24,6 +24,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
@@ -98,6 +99,7 @@ class BlockedProducerDiagnosticsTest {
 
     @Test
     @Spec("0-9-1 channel.flow")
+    @Tag("goal-diagnosis")
     void shouldReportBlockedProducersAndTheCause() throws Exception {
         lab.channel().queueDeclare(lab.deleteAfterTest("orders"), true, false, false, Map.of());
         Connection consuming = lab.connect();

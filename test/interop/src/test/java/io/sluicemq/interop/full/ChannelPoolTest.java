@@ -73,6 +73,7 @@ class ChannelPoolTest {
     }
 
     @Test
+    @Tag("full")
     void shouldContinueBesideAFullQueue() throws Exception {
         start(EmbeddedBroker.start(builder -> builder));
         lab.limit(AddressOptions.match(blocked).maxSizeMessages(5).fullPolicy(AddressFullPolicy.BLOCK));

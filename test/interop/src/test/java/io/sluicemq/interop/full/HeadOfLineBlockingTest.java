@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -67,6 +68,7 @@ class HeadOfLineBlockingTest {
         "TRANSACTED, true"})
     @BugReport({"ActiveMQ PFC page", "spring-projects/spring-amqp#673"})
     @Spec({"0-9-1 channel.flow", "0-9-1 basic.publish", "0-9-1 tx.commit", "RabbitMQ publisher confirms"})
+    @Tag("goal-isolation")
     void shouldNotBlockOtherTrafficOnTheConnection(Mode mode, boolean persistent, InteropFixture lab) throws Exception {
         String full = lab.queue();
         String free = lab.queue();

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -60,6 +61,7 @@ class ResourceHolderInteropTest {
     }
 
     @Test
+    @Tag("full")
     void shouldCommitMoreThanMemoryAndRefuseMoreThanTheLimitOverJms() throws Exception {
         try (SluiceMQ broker = smallBroker().data(data).start();
                 var connection = connectJms(broker)) {
@@ -118,6 +120,7 @@ class ResourceHolderInteropTest {
     }
 
     @Test
+    @Tag("full")
     void shouldServeBystandersWhileManyConnectionsAreBlocked() throws Exception {
         List<Connection> blocked = new ArrayList<>();
         try (SluiceMQ broker = smallBroker().start();

@@ -37,6 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** With {@code uncooperative-producers: reject}, a producer that cannot be stopped does not stall the other traffic of its connection. */
 @Timeout(60)
+@Tag("full")
 class SharedConnectionTest {
     private static final int LIMIT = 5;
     private static final int BODY_BYTES = 8192;
@@ -123,7 +124,6 @@ class SharedConnectionTest {
     }
 
     @Test
-    @Tag("full")
     void shouldCloseOnlyTheChannelOfAProducerWithoutConfirms() throws Exception {
         start(false);
         Connection connection = connectWithoutFlow();
@@ -144,7 +144,6 @@ class SharedConnectionTest {
     /** The test waits until the broker has parked publishes beyond the limit, which it could have rejected. */
     @ParameterizedTest(name = "shared {0}")
     @ValueSource(booleans = {false, true})
-    @Tag("full")
     void shouldLoseNothingIfAloneOrByDefault(boolean shared) throws Exception {
         start(false);
         Connection connection = connectWithoutFlow();
@@ -162,7 +161,6 @@ class SharedConnectionTest {
     }
 
     @Test
-    @Tag("full")
     void shouldFailAnUploadToAFullDiskIfAnotherChannelWaits() throws Exception {
         start(true);
         Connection connection = lab.connect();
@@ -179,7 +177,6 @@ class SharedConnectionTest {
 
     /** No consumer can free the space of a blocked body, so the broker must give it up. */
     @Test
-    @Tag("full")
     void shouldRejectABlockedBodyThatFillsTheDiskAndKeepItsPredecessor() throws Exception {
         broker = EmbeddedBroker.start(builder -> builder.storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
                 .storage(StorageConfigKeys.STORAGE_MAX_SIZE, 16L << 20));
@@ -203,7 +200,6 @@ class SharedConnectionTest {
     }
 
     @Test
-    @Tag("full")
     void shouldKeepReadingWhileACommitWaitsForTheDisk() throws Exception {
         start(true);
         lab.limit();
@@ -220,7 +216,6 @@ class SharedConnectionTest {
     }
 
     @Test
-    @Tag("full")
     void shouldKeepReadingWhileACommitWaitsForMemory() throws Exception {
         broker = EmbeddedBroker.startSmall(builder -> builder.limit(LimitConfigKeys.MESSAGE_MEMORY, 16L << 20));
         lab = InteropFixture.at(broker);
@@ -255,7 +250,6 @@ class SharedConnectionTest {
 
     @ParameterizedTest(name = "disk alarm {0}")
     @ValueSource(booleans = {false, true})
-    @Tag("full")
     void shouldFailOnlyTheOpenWireProducerWithoutAWindow(boolean diskAlarm) throws Exception {
         start(diskAlarm);
         String url = "tcp://" + broker.host() + ":" + broker.port() + "?jms.useAsyncSend=true";

@@ -35,12 +35,14 @@ import org.apache.qpid.protonj2.client.exceptions.ClientConnectionSecuritySaslEx
 import org.apache.qpid.protonj2.client.exceptions.ClientDeliveryStateException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /** TLS clients with and without a client certificate. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+", disabledReason = "needs a dedicated TLS broker")
+@Tag("full")
 class TlsInteropTest {
 
     private static final int WAIT_SECONDS = 20;

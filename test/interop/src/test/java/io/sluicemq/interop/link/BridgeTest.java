@@ -15,6 +15,7 @@ import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -28,6 +29,7 @@ class BridgeTest extends LinkedBrokers {
     /** The table of AMQ-3331. */
     @ParameterizedTest
     @ValueSource(strings = {"auto", "always-sync", "always-async"})
+    @Tag("example-network-bridge")
     void shouldBlockOnlyTheFullQueue(String dispatchType) throws Exception {
         Node b = start("b", LIMIT.formatted("q2.*", 500));
         Node a = start("a", entry("bridges", b.port(), "queues: ['#'], remote-dispatch-type: " + dispatchType));
@@ -60,6 +62,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldForwardAQueueToTheAnycastQueuesOfAnAddress() throws Exception {
         Node b = start("b", """
                 declarations:
@@ -78,6 +81,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldFollowAnAnycastAddressToItsQueues() throws Exception {
         String addresses = """
                 declarations:
@@ -99,6 +103,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldAlwaysForwardTheQueueOfAnAnycastAddressToThatAddress() throws Exception {
         Node b = start("b", "").declare("jobs");
         Node a = start("a", """
@@ -111,6 +116,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldForwardOnlyOnDemandAndInBothDirections() throws Exception {
         Node b = start("b", "").declare("there", "back");
         Node a = start("a", entry("bridges", b.port(), "queues: ['#'], duplex: true")).declare("there", "back");
@@ -123,6 +129,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldForwardOnlyWhatSelectorsMatch() throws Exception {
         Node b = start("b", "");
         Node a = start("a", entry("bridges", b.port(), "queues: [q]"));
@@ -143,6 +150,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepTheOriginalFormOfALargeMessage() throws Exception {
         Node b = start("b", "").declare("from-a.q");
         Node a = start("a",
@@ -168,6 +176,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldFollowTheCauseAcrossBrokers() throws Exception {
         String keys = "queues: [q], forward: always, max-hops: 2";
         Node c = start("c", LIMIT.formatted("q", 3));
@@ -182,6 +191,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldLinkMoreQueuesThanOneSessionHolds() throws Exception {
         Node b = start("b", "");
         Node a = start("a", entry("bridges", b.port(), "queues: ['q.*'], exclude: [q.0], forward: always"));
@@ -195,6 +205,7 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldApplyAddedChangedAndRemovedEntriesOnReload() throws Exception {
         Node b = start("b", "").declare("q");
         Node a = start("a", "").declare("q");

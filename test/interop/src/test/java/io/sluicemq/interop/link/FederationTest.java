@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.bridge.BridgeState;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Federation by excess capacity (ARTEMIS-4314) and with a fixed window. */
 class FederationTest extends LinkedBrokers {
 
     @Test
+    @Tag("example-two-way-federation")
     void shouldPullLittleForAStalledConsumerAndReturnItWhenTheConsumerLeaves() throws Exception {
         Node a = start("a", "").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q], duplex: true")).declare("q");
@@ -27,6 +29,7 @@ class FederationTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("example-two-way-federation")
     void shouldNotSendMessagesBackWhileBothSidesConsume() throws Exception {
         Node a = start("a", "").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q]")).declare("q");
@@ -46,6 +49,7 @@ class FederationTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldNotGiveTheCreditOfAFastConsumerToASlowOne() throws Exception {
         Node a = start("a", "").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q]")).declare("q");
@@ -63,6 +67,7 @@ class FederationTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldPullTheWholeBacklogWithAFixedWindow() throws Exception {
         Node a = start("a", "").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q], consumer-window-size: 16KiB")).declare("q");
@@ -74,6 +79,7 @@ class FederationTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldPassDemandAlongAChainWithinMaxHops() throws Exception {
         Node a = start("a", "").declare("q");
         Node b = start("b", entry("federations", a.port(), "queues: [q]")).declare("q");
@@ -91,6 +97,7 @@ class FederationTest extends LinkedBrokers {
     }
 
     @Test
+    @Tag("full")
     void shouldLetTheApplicationDeclareAnUpstreamQueueWithItsOwnSettings() throws Exception {
         Node a = start("a", "");
         Node b = start("b", entry("federations", a.port(), "queues: [q]"));

@@ -10,12 +10,14 @@ import io.sluicemq.testkit.TcpProxy;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Each failure gives a state with the reason and one log line, loses no message and affects no other link. */
+@Tag("full")
 class LinkFailureTest extends LinkedBrokers {
 
     private static final String STATIC = "queues: [q, other], forward: always";

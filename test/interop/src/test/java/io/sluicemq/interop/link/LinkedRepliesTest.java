@@ -14,11 +14,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Request/reply over temporary destinations, against the direction of the links. */
+@Tag("full")
 class LinkedRepliesTest extends LinkedBrokers {
 
     private static final int TIMEOUT_MILLIS = 30_000;

@@ -11,12 +11,14 @@ import java.util.concurrent.TimeUnit;
 import org.eclipse.paho.client.mqttv3.MqttClient;
 import org.eclipse.paho.client.mqttv3.MqttConnectOptions;
 import org.eclipse.paho.client.mqttv3.persist.MemoryPersistence;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Paho's client for MQTT 3.1 and 3.1.1. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class MqttPahoTest {
     @ParameterizedTest
     @CsvSource({"tcp, 3", "tcp, 4", "ws, 4"})

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -153,6 +154,7 @@ class MqttRestartTest {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepLongTopicsAndFilters() throws Exception {
         List<String> topics = List.of("a/" + "é".repeat(149), "b" + "/level".repeat(255), "c".repeat(0xFFFF));
         String willTopic = "w".repeat(20_000);

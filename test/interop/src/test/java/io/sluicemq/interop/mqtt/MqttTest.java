@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -200,6 +201,7 @@ class MqttTest {
     }
 
     @Test
+    @Tag("full")
     void shouldPublishAWillUnlessTheClientDisconnectsOrReturnsInTime() throws IOException {
         RawMqttClient watcher = subscriber(t, 0);
         connect(t, true, "", new Will(0, "", t, "disconnected"), false).disconnect();

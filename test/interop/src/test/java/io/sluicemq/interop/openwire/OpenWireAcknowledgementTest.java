@@ -87,6 +87,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         // Both clients send the same acknowledgement, so both messages that it may mean are kept.
         "true, 9159, 3, b1 d9",
         "false, 9159, 3, b1 d9"})
+    @Tag("full")
     void shouldRemoveOnlyWhatARangeProvablyCovers(boolean reorder, String priorities, String batches, String left)
             throws Exception {
         Connection connection = connect("jms.messagePrioritySupported=" + reorder);

@@ -17,6 +17,7 @@ import jakarta.jms.Session;
 import java.util.Collections;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -46,6 +47,7 @@ class OpenWireFlowControlTest extends OpenWireTestBase {
     @ParameterizedTest(name = "delivery mode {0}, transacted {1}, window {2}")
     @CsvSource({"1,false,0,2000,1995", "1,false,1,20,1", "2,false,0,20,1", "1,true,0,20,0", "2,true,2048,20,0"})
     @BugReport("AMQ-3331")
+    @Tag("full")
     void shouldKeepAnotherQueueFlowingOnTheSameConnection(
             int mode, boolean transacted, int window, int count, int parked) throws Exception {
         String full = lab.queue();

@@ -31,6 +31,7 @@ import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.openwire.OpenWireFormat;
 import org.apache.activemq.util.ByteSequence;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -89,6 +90,7 @@ class OpenWireLimitsTest extends OpenWireTestBase {
     }
 
     @Test
+    @Tag("full")
     void shouldConsumeOnAConnectionThatAnAlarmBlocks() throws Exception {
         try (BrokerWarningLog log = BrokerWarningLog.listen();
                 SluiceMQ broker =

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @Execution(ExecutionMode.CONCURRENT)
 @Timeout(180)
+@Tag("full")
 class BlockedJmsProducerTest {
 
     private static final int LIMIT = 50;

@@ -23,6 +23,7 @@ import javax.jms.Session;
 import javax.jms.TextMessage;
 import javax.jms.Topic;
 import org.apache.qpid.client.AMQDestination;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -71,6 +72,7 @@ class QpidAmqp010Test {
                 "ADDR:amq.fanout",
                 "ADDR:amq.match"
             })
+    @Tag("full")
     void shouldResolveAnAddress(String template, InteropFixture lab) throws Exception {
         String address = template.replace("NAME", lab.deleteAfterTest(lab.name("address")));
         Session session = session(lab, "");
@@ -133,6 +135,7 @@ class QpidAmqp010Test {
     }
 
     @Test
+    @Tag("full")
     void shouldStreamMoreThanTheReplayBuffer(InteropFixture lab) throws Exception {
         Session session = session(lab, "");
         Queue queue = session.createQueue(lab.queue());

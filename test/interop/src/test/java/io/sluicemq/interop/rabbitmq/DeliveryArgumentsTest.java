@@ -20,6 +20,7 @@ import java.util.Map;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -68,6 +69,7 @@ class DeliveryArgumentsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"queue", "consumer", "address", "get"})
+    @Tag("full")
     void shouldCloseChannelAtConsumerTimeout(String name) throws Exception {
         declareWithMessage(name, name.equals("queue") || name.equals("get") ? TIMEOUT : Map.of());
         AmqpCloseReason.of(channel, () -> {

@@ -19,12 +19,14 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 
 /** Limits, virtual hosts, users and shutdown, each on a specially configured broker. */
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
+@Tag("full")
 class LimitsTest {
 
     @Test

@@ -15,6 +15,7 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import java.time.Duration;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -275,6 +276,7 @@ class QueuesTest {
 
     @Test
     @Spec("RabbitMQ x-expires")
+    @Tag("full")
     void shouldExpireUnusedQueues(InteropFixture lab) throws Exception {
         Channel channel = lab.channel();
         String idle = lab.name("idle");

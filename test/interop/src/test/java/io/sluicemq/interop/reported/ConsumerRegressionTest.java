@@ -26,11 +26,13 @@ import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Regression tests for requeueing, prefetch, cancellation and exclusive queues. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class ConsumerRegressionTest {
 
     @Test

@@ -25,6 +25,7 @@ import java.util.Collections;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -116,6 +117,7 @@ class PublishRegressionTest {
     @Test
     @BugReport("rabbitmq/rabbitmq-server#14926")
     @Spec("RabbitMQ queue length limit")
+    @Tag("full")
     void shouldDeadLetterDroppedHeadsInTheirOrder(InteropFixture lab) throws Exception {
         String dead = lab.queue();
         String queue = lab.queue(

@@ -13,10 +13,12 @@ import javax.jms.Session;
 import org.apache.qpid.AMQConnectionFailureException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Access control with the Qpid JMS client for AMQP 0-9-1. */
+@Tag("full")
 class QpidPermissionsTest {
 
     @TempDir

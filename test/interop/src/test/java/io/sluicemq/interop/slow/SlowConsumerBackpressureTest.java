@@ -30,6 +30,7 @@ import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
@@ -41,6 +42,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
+@Tag("full")
 class SlowConsumerBackpressureTest {
 
     private static final int THRESHOLD = 10;

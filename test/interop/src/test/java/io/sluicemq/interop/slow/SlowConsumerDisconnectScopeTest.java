@@ -33,6 +33,7 @@ import org.apache.qpid.jms.JmsQueue;
 import org.apache.qpid.jms.provider.exceptions.ProviderResourceAllocationException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
@@ -44,6 +45,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
+@Tag("full")
 class SlowConsumerDisconnectScopeTest {
 
     private SlowConsumerInteropFixture fixture;

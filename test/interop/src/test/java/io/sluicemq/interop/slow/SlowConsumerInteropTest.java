@@ -28,9 +28,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.apache.qpid.jms.JmsTopic;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** How the delete policy notifies the RabbitMQ Java client and Qpid JMS for AMQP 1.0. */
+@Tag("full")
 class SlowConsumerInteropTest {
 
     private static final int COUNT = 50;

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Timeout(60)
 @DisabledIfSystemProperty(named = "interop.uri", matches = ".+",
         disabledReason = "needs custom broker settings")
+@Tag("full")
 class SlowConsumerThresholdTest {
 
     private static final int THRESHOLD = 10;

@@ -27,6 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
 /** Administrative operations on a broker with a prepared branch. */
+@Tag("full")
 class XaOperationsTest {
 
     @TempDir
@@ -107,7 +108,6 @@ class XaOperationsTest {
 
     /** The messages of the branches total more than the message memory. */
     @ParameterizedTest
-    @Tag("full")
     @EnumSource(names = {"ARTEMIS", "ACTIVEMQ_6", "QPID_0_10"})
     void shouldRaiseNoAlarmForEndedBranchesOfClosedConnections(XaClient client) throws Exception {
         Path config = Files.writeString(directory.resolve("sluicemq.yaml"), """

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.simulation.SimulationSeeds;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -12,6 +13,7 @@ class ClusterSimulationTest {
     private static final int STEPS = 1000;
 
     @Test
+    @Tag("goal-durability")
     void shouldLoseNothingConfirmedAndDeliverNothingUncommitted() {
         ClusterSimulation.Totals totals = SimulationSeeds.from(0, 100)
                 .mapToObj(seed -> ClusterSimulation.run(seed, STEPS, PlantedFault.NONE))
@@ -40,6 +42,7 @@ class ClusterSimulationTest {
         "NO_APPLY_RULE, committed data was lost",
         "EARLY_DELIVERY, delivered but uncommitted"
     })
+    @Tag("full")
     void shouldDetectAPlantedFault(PlantedFault fault, String violation) {
         assertThat(LongStream.range(0, 200).filter(seed -> violation(seed, fault).startsWith(violation)).findFirst())
                 .isPresent();

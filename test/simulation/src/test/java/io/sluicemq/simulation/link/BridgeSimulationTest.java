@@ -3,10 +3,12 @@ package io.sluicemq.simulation.link;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.simulation.SimulationSeeds;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("full")
 class BridgeSimulationTest {
 
     private static final int STEPS = 500;

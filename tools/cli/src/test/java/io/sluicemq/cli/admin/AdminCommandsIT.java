@@ -31,6 +31,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -137,6 +138,7 @@ class AdminCommandsIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNameTheLargestHolders() {
         var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders", true, false);
         var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");

@@ -18,6 +18,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -62,6 +63,7 @@ class AmqpEndpointIT {
     }
 
     @Test
+    @Tag("full")
     void shouldReportUntrustedCertificate(@TempDir Path directory) throws Exception {
         TestCertificates certificates = TestCertificates.in(directory).addIssuer("other");
         try (ServerSocket https = serveHttpErrors(certificates.client("server").getServerSocketFactory()

@@ -25,11 +25,13 @@ import java.util.concurrent.Executors;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** Runs commands against a stub server, for responses that are hard to provoke from a real broker. */
+@Tag("full")
 class UnexpectedResponseIT {
 
     private final StringWriter out = new StringWriter();

@@ -11,6 +11,7 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class Utf8Test {
@@ -28,6 +29,7 @@ class Utf8Test {
 
     /** All two-byte and many three-byte sequences around the edges of the well-formed ranges. */
     @Test
+    @Tag("full")
     void shouldAgreeWithTheJdkOnShortSequences() {
         for (int first = 0x7F; first < 0x100; first++) {
             for (int second = 0; second < 0x100; second++) {

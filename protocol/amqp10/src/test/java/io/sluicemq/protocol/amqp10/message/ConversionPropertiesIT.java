@@ -28,6 +28,7 @@ import net.jqwik.api.Combinators;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** Round-trip conversion of generated messages between AMQP 0-9-1 and 1.0; see docs/protocols/conversion.md. */
 final class ConversionPropertiesIT {
@@ -64,6 +65,7 @@ final class ConversionPropertiesIT {
     }
 
     @Property(tries = 500)
+    @Tag("full")
     void shouldConvertEveryMessageTo091(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
         Message message = MessageCodecPropertiesIT.read(encoded);
 
@@ -74,6 +76,7 @@ final class ConversionPropertiesIT {
     }
 
     @Property(tries = 500)
+    @Tag("full")
     void shouldRoundTripAmqp10Messages(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
         Message message = MessageCodecPropertiesIT.read(encoded);
         PortableMessage before = Amqp10MessageFormat.INSTANCE.toPortable(message);
@@ -179,6 +182,7 @@ final class ConversionPropertiesIT {
     }
 
     @Property(tries = 500)
+    @Tag("full")
     void shouldRoundTripAmqp091Messages(@ForAll("contents") BasicProperties properties, @ForAll byte[] body)
             throws MalformedMessageException {
         Message message = new Message(
@@ -206,6 +210,7 @@ final class ConversionPropertiesIT {
 
     /** A body labelled as AMQP 1.0 sections may contain arbitrary bytes. */
     @Property(tries = 500)
+    @Tag("full")
     void shouldValidateBodyLabelledAsAmqp10(@ForAll byte[] body, @ForAll("messages") byte[] encoded,
             @ForAll boolean real)
             throws MalformedMessageException {

@@ -12,6 +12,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 import org.apache.qpid.protonj2.types.messaging.DeliveryAnnotations;
@@ -44,6 +45,7 @@ final class MessageCodecPropertiesIT {
     }
 
     @Property(tries = 500)
+    @Tag("full")
     void shouldPreserveAllSectionsExceptHeader(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
         Message message = read(encoded);
 
@@ -138,6 +140,7 @@ final class MessageCodecPropertiesIT {
     }
 
     @Property(tries = 3000)
+    @Tag("full")
     void shouldRejectOrParseAnyMutation(
             @ForAll("messages") byte[] encoded,
             @ForAll @IntRange(max = 10_000) int place,

@@ -13,6 +13,7 @@ import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 
 /** Reassembly of multi-frame messages (part 2 §2.6.14). */
@@ -69,6 +70,7 @@ final class TransferAssemblerTest {
     }
 
     @Property(tries = 400)
+    @Tag("full")
     void shouldRejectIdenticallyWhenFragmented(
             @ForAll("messages") byte[] bytes, @ForAll @IntRange(min = 1, max = 100) int piece,
             @ForAll @IntRange(max = 10_000) int place, @ForAll byte octet) {

@@ -1,0 +1,138 @@
+package io.sluicemq.architecture;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** The rules for tests in CONTRIBUTING.md: what the default tier contains, and who starts brokers and clients. */
+class TestRulesTest {
+
+    private static final List<String> GOALS =
+            List.of("goal-isolation", "goal-bounded-memory", "goal-durability", "goal-diagnosis");
+
+    /** A row of the README's table of scenarios. */
+    private static final Pattern EXAMPLE = Pattern.compile("(?m)^\\| .* \\| `examples/([\\w-]+)/run` \\|$");
+
+    private static final Pattern REQUIREMENT = Pattern.compile("@Tag\\(\"((?:goal|example)-[\\w-]+)\"\\)");
+    private static final Pattern EXCLUDED = Pattern.compile("Tag\\(\"(full|extended)\"\\)|@Disabled\\b");
+    private static final Pattern TYPE = Pattern.compile("(?m)^(public |final |abstract )*class ");
+
+    /** A child process, a browser, and the import of all classes each cost seconds. */
+    private static final List<String> EXPENSIVE = List.of(
+            "new ProcessBuilder(", "ChildJvm.start(", "BrokerProcess.probed(", "BrokerProcess.serve(",
+            "ExhaustedBroker.",
+            "ConsoleDriver", "ChromeDriver", "ExternalClientProcess", "TestInstallation", "ScriptRunner",
+            "ProductionCode.", "ClassFileImporter");
+
+    /** The calls that start a broker or create a client. */
+    private static final List<String> FIXTURE_CALLS = List.of(
+            "SluiceMQ.builder()", "new BrokerEngine(", "new Socket(", " Client.create(", "(Client.create(",
+            "new MqttClient(", "new MqttAsyncClient(");
+    private static final Pattern CLIENT_FACTORY = Pattern.compile("new [\\w.]*ConnectionFactory\\(");
+
+    private static final String OLD_FIXTURES = "test/fixtures-outside-harness";
+
+    private static final Map<Path, String> TESTS = read(SourceTree.builtModules(), "src/test/java");
+
+    @Test
+    void shouldTestEveryDesignGoalAndEveryExampleInTheDefaultTier() {
+        List<String> examples = EXAMPLE.matcher(SourceTree.read(SourceTree.ROOT.resolve("README.md"))).results()
+                .map(row -> "example-" + row.group(1))
+                .toList();
+        assertThat(examples).hasSizeGreaterThanOrEqualTo(5);
+        assertThat(TESTS.values().stream().flatMap(TestRulesTest::requirementsInTheDefaultTier).distinct())
+                .containsExactlyInAnyOrderElementsOf(Stream.concat(GOALS.stream(), examples.stream()).toList());
+    }
+
+    @Test
+    void shouldCountOnlyTheTestsThatTheDefaultTierRuns() {
+        String methods = """
+                class SampleTest {
+
+                    @Tag("%1$s-a")
+                    void shouldRun() {}
+
+                    @Tag("%1$s-b")
+                    @Tag("%2$s")
+                    void shouldNotRun() {}
+                }
+                """.formatted("goal", "full");
+        assertThat(requirementsInTheDefaultTier(methods)).containsExactly("goal-a");
+        assertThat(requirementsInTheDefaultTier("@Tag(\"extended\")\n" + methods)).isEmpty();
+    }
+
+    /** The test of a design goal may start a process. A class with cheap tests tags its expensive ones one by one. */
+    @Test
+    void shouldTagExpensiveTests() {
+        assertThat(TESTS.keySet().stream()
+                .filter(file -> nameOf(file).matches("(?!TestRulesTest).*(Test|IT|Properties)"))
+                .filter(file -> EXPENSIVE.stream().anyMatch(TESTS.get(file)::contains))
+                .filter(file -> !EXCLUDED.matcher(TESTS.get(file)).find()
+                        && !REQUIREMENT.matcher(TESTS.get(file)).find())
+                .map(TestRulesTest::nameOf))
+                .as("tests that need the tag 'full'")
+                .isEmpty();
+    }
+
+    @Test
+    void shouldStartBrokersAndClientsOnlyInTheHarness() throws IOException {
+        List<String> modules = List.of("test/system", "test/interop");
+        Map<Path, String> sources = read(modules, "src/main/java");
+        sources.putAll(read(modules, "src/test/java"));
+        Set<String> actual = sources.keySet().stream()
+                .filter(file -> !file.getParent().endsWith("harness") && isFixture(sources.get(file)))
+                .map(TestRulesTest::nameOf)
+                .collect(Collectors.toCollection(TreeSet::new));
+        List<String> listed = Files.readAllLines(SourceTree.ROOT.resolve(OLD_FIXTURES)).stream()
+                .filter(line -> !line.startsWith("#"))
+                .toList();
+
+        assertThat(actual.stream().filter(name -> !listed.contains(name)))
+                .as("classes that must use io.sluicemq.harness instead")
+                .isEmpty();
+        assertThat(listed.stream().filter(name -> !actual.contains(name)))
+                .as("lines to delete from " + OLD_FIXTURES)
+                .isEmpty();
+    }
+
+    private static boolean isFixture(String source) {
+        return FIXTURE_CALLS.stream().anyMatch(source::contains) || CLIENT_FACTORY.matcher(source).find();
+    }
+
+    /** The annotations of a method are in the same paragraph. */
+    private static Stream<String> requirementsInTheDefaultTier(String source) {
+        if (!source.contains("@Tag(\"goal-") && !source.contains("@Tag(\"example-")) {
+            return Stream.empty();
+        }
+        int body = TYPE.matcher(source).results().findFirst().orElseThrow().start();
+        if (EXCLUDED.matcher(source.substring(0, body)).find()) {
+            return Stream.empty();
+        }
+        return Stream.of(source.substring(body).split("\n\n"))
+                .filter(paragraph -> !EXCLUDED.matcher(paragraph).find())
+                .flatMap(paragraph -> REQUIREMENT.matcher(paragraph).results().map(tag -> tag.group(1)));
+    }
+
+    private static Map<Path, String> read(List<String> modules, String directory) {
+        Map<Path, String> sources = new TreeMap<>();
+        for (String module : modules) {
+            SourceTree.sources(module, directory).forEach(file -> sources.put(file, SourceTree.read(file)));
+        }
+        return sources;
+    }
+
+    private static String nameOf(Path file) {
+        return file.getFileName().toString().replace(".java", "");
+    }
+}
