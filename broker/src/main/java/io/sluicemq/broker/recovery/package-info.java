@@ -1,4 +1,4 @@
-/** Rebuilds the topology and queue contents from the journal at start-up. Start at {@code RecoveredBrokerState}. */
+/** Rebuilds the topology and queue contents from the journal at start-up. Start at {@code JournalReplayer}. */
 @NullMarked
 package io.sluicemq.broker.recovery;
 
