@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Invariant: the session is closed exactly once, when the action's future completes or is cancelled.
  */
-record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory messageFactory) {
+public record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory messageFactory) {
 
     /** The protocol name of admin sessions. */
     private static final String PROTOCOL = "HTTP";
@@ -39,7 +39,7 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
     private static final long BLOCK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** One action in progress. */
-    static final class AdminAction<T extends @Nullable Object> implements ServerSession.AdminListener {
+    public static final class AdminAction<T extends @Nullable Object> implements ServerSession.AdminListener {
 
         private final CompletableFuture<T> future;
         /** The reason of the resource alarm that blocks the session, or null. */
@@ -50,7 +50,7 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
             this.future = future;
         }
 
-        ServerSession session() {
+        public ServerSession session() {
             return requireNonNull(session);
         }
 
@@ -58,20 +58,20 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
             return session().loop();
         }
 
-        boolean isDone() {
+        public boolean isDone() {
             return future.isDone();
         }
 
         /** Runs the task on the session's loop when the action has ended, however it ends. */
-        void onEnd(Runnable task) {
+        public void onEnd(Runnable task) {
             future.whenComplete((_, _) -> loop().execute(task));
         }
 
-        void done(T result) {
+        public void done(T result) {
             future.complete(result);
         }
 
-        void failed(BrokerError error) {
+        public void failed(BrokerError error) {
             future.completeExceptionally(new OperationRejectedException(error));
         }
 
@@ -85,7 +85,7 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
         }
 
         /** Runs a step; an unexpected exception fails the action. */
-        void guarded(Runnable step) {
+        public void guarded(Runnable step) {
             try {
                 step.run();
             } catch (RuntimeException | Error e) {

@@ -15,13 +15,11 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.DiagnosticsAdmin;
 import io.sluicemq.api.admin.ExchangeView;
-import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.MessageSelection;
-import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MetricsSnapshot;
 import io.sluicemq.api.admin.OperationRejectedException;
@@ -556,26 +554,10 @@ public abstract class EngineAdmin implements BrokerAdmin {
                 .start(selection));
     }
 
-    @Override
-    public CompletableFuture<MessageTrace.Result> trace(AdminCaller caller, String virtualHost, HistoryQuery query) {
-        return actions.begin(caller, virtualHost, action -> {
-            new TraceOperation(action, query).start();
-            String description = "traced messages" + OperationAudit.describe(query);
-            recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, "", caller + " " + description);
-            AuditLogger.logChange(LogEvent.ADMIN_ACTION, caller.toString(),
-                    description + " in vhost '" + virtualHost + "'");
-        });
-    }
-
-    @Override
-    public CompletableFuture<MessageOperationStatus> replay(
-            AdminCaller caller, String virtualHost, String queue, HistoryQuery query, MessageAction messageAction,
-            Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
-        OperationAudit audit = new OperationAudit(
-                OperationAudit.describe(query), messageAction, text -> audit(caller, virtualHost, queue, text));
-        return actions.begin(caller, virtualHost, action -> new MessageOperation(
-                action, queue, messageAction, progress.andThen(audit::onProgress), audit::onEnd, cancellation)
-                .start(query));
+    /** Runs an operation in a session of the caller. */
+    protected final <T> CompletableFuture<T> begin(AdminCaller caller, String virtualHost,
+            Consumer<AdminActions.AdminAction<T>> operation) {
+        return actions.begin(caller, virtualHost, operation);
     }
 
     @Override
@@ -653,10 +635,11 @@ public abstract class EngineAdmin implements BrokerAdmin {
         return recorded;
     }
 
-    private void audit(AdminCaller caller, String virtualHost, String subject, String description) {
+    /** @param subject the name that completes the description; empty if there is none */
+    protected final void audit(AdminCaller caller, String virtualHost, String subject, String description) {
         recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, caller + " " + description);
         AuditLogger.logChange(LogEvent.ADMIN_ACTION, caller.toString(),
-                description + " '" + subject + "' in vhost '" + virtualHost + "'");
+                description + (subject.isEmpty() ? "" : " '" + subject + "'") + " in vhost '" + virtualHost + "'");
     }
 
     @Override

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * the queue's capacity. A cursor in one of those has its name after a colon.
  */
 @LoopOwned
-final class MessageCursor {
+public final class MessageCursor {
 
     private final ServerSession session;
     private final String name;
@@ -57,7 +57,8 @@ final class MessageCursor {
     }
 
     /** Returns null for a blank selector, and rejects the operation on the named resource for an invalid one. */
-    static @Nullable MessageFilter parse(ServerSession session, String selector, BrokerError.Kind kind, String name) {
+    public static @Nullable MessageFilter parse(ServerSession session, String selector, BrokerError.Kind kind,
+            String name) {
         try {
             return selector.isBlank() ? null : requireNonNull(session.host().filters()).apply(selector);
         } catch (IllegalArgumentException e) {

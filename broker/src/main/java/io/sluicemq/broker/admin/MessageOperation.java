@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageAction.Kind;
 import io.sluicemq.api.admin.MessageOperationStatus;
@@ -37,12 +36,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Applies an action to messages in batches. Each batch is one transaction, so a message is always in either its source
  * or its target. A batch that fails is halved, so that the target receives as many messages as fit; only a single
- * message waits for capacity. Owned by the session's loop.
+ * message waits for capacity. A subclass can supply the messages and choose their target. Owned by the session's loop.
  *
  * <p>Invariant: each message taken is settled by a successful commit or released to its original position.
  */
 @LoopOwned
-final class MessageOperation {
+public class MessageOperation {
 
     private static final int MAX_BATCH = 1000;
     private static final long BLOCK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
@@ -62,11 +61,8 @@ final class MessageOperation {
     private final Consumer<MessageOperationStatus> onEnd;
     private final List<Match> pending = new ArrayList<>();
 
-    /** Null for an import, whose messages are all pending from the start. */
+    /** Null unless the messages come from a queue. Those of an import are all pending from the start. */
     private @Nullable MessageCursor messages;
-
-    /** Takes the place of {@link #messages} in a replay. */
-    private @Nullable ReplayCursor history;
 
     private boolean hasMore;
     private boolean cancelled;
@@ -79,7 +75,7 @@ final class MessageOperation {
     private long skipped;
 
     /** @param onEnd receives the result before the caller does, even if the caller no longer waits for it */
-    MessageOperation(
+    protected MessageOperation(
             AdminActions.AdminAction<MessageOperationStatus> action, String queue, MessageAction messageAction,
             Consumer<MessageOperationStatus> progress, Consumer<MessageOperationStatus> onEnd,
             CompletableFuture<?> cancellation) {
@@ -103,17 +99,14 @@ final class MessageOperation {
             selection = selection.and(message -> !message.deaths().isEmpty());
         }
         messages = new MessageCursor(session, queue, selection, "", !onlyCounts() && messageAction.kind() != Kind.COPY);
-        hasMore = true;
-        limit = selection.limit();
-        missingIds = selection.ids().size();
-        checkTargetAndStart();
+        startFetching(selection.limit(), selection.ids().size());
     }
 
-    void start(HistoryQuery query) {
-        history = new ReplayCursor(action, queue, query);
+    /** @param ids how many IDs the selection names; those that select no message count as skipped */
+    protected final void startFetching(long maxMessages, int ids) {
         hasMore = true;
-        limit = query.limit();
-        missingIds = query.ids().size();
+        limit = maxMessages;
+        missingIds = ids;
         checkTargetAndStart();
     }
 
@@ -127,30 +120,32 @@ final class MessageOperation {
     }
 
     private void checkTargetAndStart() {
-        BrokerError error = null;
-        if (messageAction.kind() == Kind.MOVE && messageAction.exchange().isEmpty()
-                && messageAction.routingKey().equals(queue)) {
-            error = notAllowed("cannot move messages from a queue to itself");
-        } else if (messageAction.kind() == Kind.MOVE || messageAction.kind() == Kind.COPY) {
-            error = session.producers().checkPublishAccess(messageAction.exchange(), messageAction.routingKey());
-        } else if (messageAction.kind() == Kind.REPLAY) {
-            error = checkReplayTarget();
-        }
-        if (error == null) {
-            advance();
-        } else {
+        if (checkTarget() instanceof BrokerError error) {
             end(error);
+        } else {
+            advance();
         }
     }
 
-    private @Nullable BrokerError checkReplayTarget() {
-        String name = messageAction.routingKey();
-        if (session.producers().checkPublishAccess("", name) instanceof BrokerError refusal) {
-            return refusal;
+    /** Returns why the operation cannot start, or null. */
+    protected @Nullable BrokerError checkTarget() {
+        if (messageAction.kind() == Kind.MOVE && messageAction.exchange().isEmpty()
+                && messageAction.routingKey().equals(queue)) {
+            return notAllowed("cannot move messages from a queue to itself");
         }
-        // An internal queue would pass the message on to its original address.
-        return session.host().table().queue(name) instanceof QueueProxy target
-                && !target.ownership().is(Ownership.Kind.INTERNAL) ? null : session.host().noQueue(name);
+        return messageAction.kind() == Kind.MOVE || messageAction.kind() == Kind.COPY
+                ? session.producers().checkPublishAccess(messageAction.exchange(), messageAction.routingKey())
+                : null;
+    }
+
+    /** Fetches up to {@code max} further messages. */
+    protected void fetch(int max, Consumer<Slice> then) {
+        requireNonNull(messages).next(max, then);
+    }
+
+    /** Returns why a completed operation may have missed messages, or null. */
+    protected @Nullable BrokerError incompleteness() {
+        return null;
     }
 
     private boolean onlyCounts() {
@@ -166,10 +161,8 @@ final class MessageOperation {
         session.loop().execute(() -> action.guarded(() -> {
             if (cancelled || action.isDone() || (pending.isEmpty() && (!hasMore || processed >= limit))) {
                 end(null);
-            } else if (pending.isEmpty() && history != null) {
-                history.next((int) Math.min(batchSize, limit - processed), this::onSlice);
             } else if (pending.isEmpty()) {
-                requireNonNull(messages).next((int) Math.min(batchSize, limit - processed), this::onSlice);
+                fetch((int) Math.min(batchSize, limit - processed), this::onSlice);
             } else if (onlyCounts()) {
                 onApplied(pending.size());
             } else if (messageAction.kind() == Kind.DELETE) {
@@ -249,7 +242,7 @@ final class MessageOperation {
     }
 
     /** Returns false if the message reaches no queue. */
-    private boolean publish(LocalTransaction transaction, Message message) {
+    protected boolean publish(LocalTransaction transaction, Message message) {
         if (messageAction.kind() == Kind.DELIVER) {
             QueueProxy own = requireNonNull(messages).queue();
             transaction.enqueue(message.republished(message.exchange(), message.routingKey(), now()).notBefore(0)
@@ -258,8 +251,6 @@ final class MessageOperation {
         }
         if (messageAction.kind() == Kind.RETRY) {
             return retry(transaction, message);
-        } else if (messageAction.kind() == Kind.REPLAY) {
-            return replay(transaction, message);
         }
         Message copy = message.republished(messageAction.exchange(), messageAction.routingKey(), now());
         // A direct reply is not stored, and is dropped if its requester has disconnected.
@@ -278,18 +269,6 @@ final class MessageOperation {
         }
         transaction.enqueue(message.republished(death.exchange(), death.routingKey(), now())
                 .arrivedBy(Objects.requireNonNullElse(death.arrivalAddress(), death.publishAddress())), failed);
-        return true;
-    }
-
-    /** Keeps the address that consumers dispatch on, and drops the time-to-live and delivery time. */
-    private boolean replay(LocalTransaction transaction, Message message) {
-        QueueProxy target = session.host().table().queue(messageAction.routingKey());
-        if (target == null || checkReplayTarget() != null) {
-            return false;
-        }
-        Message copy = message.deadLettered(message.exchange(), message.routingKey(), List.of(), message.deaths())
-                .historyId(requireNonNull(message.historyId()).nextHop());
-        transaction.enqueue(copy, target);
         return true;
     }
 
@@ -313,7 +292,7 @@ final class MessageOperation {
         pending.reversed().forEach(Match::release); // this order saves the queue a search for each position
         pending.clear();
         onEnd.accept(status(state, 0, error));
-        BrokerError reason = state == State.COMPLETED && history != null ? history.incompleteness() : error;
+        BrokerError reason = state == State.COMPLETED ? incompleteness() : error;
         Consumer<Long> respond =
                 remaining -> action.complete(processed == 0 ? error : null, status(state, remaining, reason));
         if (action.isDone() || messages == null || error instanceof BrokerError.AccessRefused) {

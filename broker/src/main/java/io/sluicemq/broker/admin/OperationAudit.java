@@ -1,19 +1,17 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.admin.HistoryQuery;
 import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.LoopOwned;
-import java.time.Instant;
 import java.util.Locale;
 import java.util.function.Consumer;
 
 /** Records an operation on messages twice: its start, which a crash may follow, and its result. */
 @LoopOwned
-final class OperationAudit {
+public final class OperationAudit {
 
     private static final int MAX_CHARACTERS = 150;
 
@@ -23,14 +21,14 @@ final class OperationAudit {
     private boolean started;
 
     /** @param log receives a text that the name of the queue completes */
-    OperationAudit(String selection, MessageAction messageAction, Consumer<String> log) {
+    public OperationAudit(String selection, MessageAction messageAction, Consumer<String> log) {
         this.selection = selection;
         this.messageAction = messageAction;
         this.log = log;
     }
 
     /** The first report precedes the first change, and follows the authorization. */
-    void onProgress(MessageOperationStatus status) {
+    public void onProgress(MessageOperationStatus status) {
         if (started || messageAction.preview() || messageAction.kind() == MessageAction.Kind.COUNT) {
             return;
         }
@@ -43,25 +41,18 @@ final class OperationAudit {
                 + selection + exchange + key + " from the queue");
     }
 
-    /** Describes the conditions of a trace or replay. */
-    static String describe(HistoryQuery query) {
-        return quote(" matching ", query.selector()) + quote(" with the IDs ", String.join(",", query.ids()))
-                + quote(" with the reason ", query.reason())
-                + (query.sinceMillis() == 0 ? "" : " since " + Instant.ofEpochMilli(query.sinceMillis()))
-                + (query.untilMillis() == Long.MAX_VALUE ? "" : " until " + Instant.ofEpochMilli(query.untilMillis()));
-    }
-
     static String describe(MessageSelection selection) {
         return quote(" matching ", selection.selector()) + quote(" with the IDs ", String.join(",", selection.ids()));
     }
 
-    private static String quote(String label, String text) {
+    /** Returns the label and the sanitized text, or nothing for an empty text. */
+    public static String quote(String label, String text) {
         return text.isEmpty() ? "" : label + "\"" + LogSanitizer.sanitize(text, MAX_CHARACTERS) + "\"";
     }
 
-    void onEnd(MessageOperationStatus result) {
+    public void onEnd(MessageOperationStatus result) {
         if (messageAction.preview() && messageAction.kind() == MessageAction.Kind.REPLAY && result.error() == null) {
-            // Like a trace, a preview reveals which messages the history has.
+            // The preview reveals messages that have left the queue.
             log.accept("previewed a replay of messages" + selection + " from the queue");
         } else if (started) {
             log.accept(result.state().name().toLowerCase(Locale.ROOT) + " the " + messageAction.kind().label()

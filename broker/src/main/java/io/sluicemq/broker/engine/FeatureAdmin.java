@@ -1,16 +1,25 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.HistoryQuery;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.EngineAdmin;
+import io.sluicemq.broker.admin.OperationAudit;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.feature.history.ReplayOperation;
+import io.sluicemq.broker.feature.history.TraceOperation;
 import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.session.SessionRegistry;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -31,5 +40,23 @@ final class FeatureAdmin extends EngineAdmin {
         VirtualHost host = host(virtualHost);
         return host.freeze()
                 .whileActive(() -> host.extension(ClientSessionRegistry.class).endIdle(user, idle, dryRun));
+    }
+
+    @Override
+    public CompletableFuture<MessageTrace.Result> trace(AdminCaller caller, String virtualHost, HistoryQuery query) {
+        return begin(caller, virtualHost, action -> {
+            new TraceOperation(action, query).start();
+            audit(caller, virtualHost, "", "traced messages" + TraceOperation.describe(query));
+        });
+    }
+
+    @Override
+    public CompletableFuture<MessageOperationStatus> replay(
+            AdminCaller caller, String virtualHost, String queue, HistoryQuery query, MessageAction messageAction,
+            Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
+        OperationAudit audit = new OperationAudit(
+                TraceOperation.describe(query), messageAction, text -> audit(caller, virtualHost, queue, text));
+        return begin(caller, virtualHost, action -> new ReplayOperation(
+                action, queue, query, messageAction, progress, audit, cancellation).start());
     }
 }

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.engine;
 
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.broker.feature.history.HistoryEventFormat;
+import io.sluicemq.broker.feature.history.HistoryStreams;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.feature.move.PlacementReplayer;
@@ -18,11 +20,21 @@ import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.config.BrokerConfig;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Lists what the features add to the core. */
 public final class Features {
+
     private Features() {}
+
+
+    /** Adds the formats of the messages that the features write themselves. */
+    static BrokerConfig withOwnFormats(BrokerConfig config) {
+        return config.withFormats(
+                Stream.concat(config.formats().stream(), Stream.of(HistoryEventFormat.HISTORY_EVENTS)).toList());
+    }
 
     /** Returns a replayer that knows the records of every feature, for the tools that read a journal offline. */
     public static JournalReplayer newReplayer() {
@@ -50,6 +62,6 @@ public final class Features {
                         sessions),
                 new StreamMarkRegistry(host),
                 new BridgeQueueRegistry(host),
-                host.histories());
+                new HistoryStreams(host));
     }
 }

@@ -1,7 +1,11 @@
 package io.sluicemq.broker.host;
 
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.entry.MessageObserver;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecordReplayer;
 import java.util.List;
@@ -43,6 +47,16 @@ public interface HostExtension {
 
     /** The host was frozen for a move, during which it must not change, and is active again. */
     default void onUnfrozen() {}
+
+    /** Returns what observes the messages of a new queue from the start, or null. May be called on any loop. */
+    default @Nullable MessageObserver observerOf(QueueState queue) {
+        return null;
+    }
+
+    /** Returns what observes the publishes on a loop, or null. Only one extension may have one, as a message has one tap. */
+    default @Nullable PublishObserver observerOn(Loop loop) {
+        return null;
+    }
 
     /** Adds the records from which {@link #restore} rebuilds the state, to a checkpoint or an export. */
     default void checkpoint(CheckpointSink out) {}

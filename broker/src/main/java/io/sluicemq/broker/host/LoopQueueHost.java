@@ -7,8 +7,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
-import io.sluicemq.broker.feature.history.QueueTracer;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.deadletter.DeadLetterPublisher;
@@ -21,12 +20,14 @@ import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -34,19 +35,17 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class LoopQueueHost implements QueueHost {
 
-    private final HistoryRecorder history;
-
     private final VirtualHost host;
     private final LoopContext context;
     private final QueueServices services;
     private final DeadLetterPublisher deadLetters;
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
     private final Runnable capacityListener = this::onJournalCapacity;
+    private PublishObserver observer = PublishObserver.NONE;
 
     LoopQueueHost(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
-        this.history = new HistoryRecorder(context, host.histories()::catalog, host.config().names());
         this.services = new QueueServices(
                 context.loop(), context.memory(), context.counters(), context.metrics().traffic(),
                 context.metrics()::limitExceeded,
@@ -59,8 +58,19 @@ public final class LoopQueueHost implements QueueHost {
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues()::createOnDemand);
     }
 
-    HistoryRecorder history() {
-        return history;
+    void findObserver() {
+        observer = host.extensions().stream().map(each -> each.observerOn(context.loop())).filter(Objects::nonNull)
+                .reduce((_, _) -> {
+                    throw new IllegalStateException("several extensions observe the publishes");
+                }).orElse(PublishObserver.NONE);
+    }
+
+    public LoopContext context() {
+        return context;
+    }
+
+    PublishObserver observer() {
+        return observer;
     }
 
     /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
@@ -70,7 +80,7 @@ public final class LoopQueueHost implements QueueHost {
 
     /** Unregisters a deleted host once none of its work waits for the journal. */
     void close() {
-        history.flush();
+        observer.flush();
         if (awaitingJournal.isEmpty() && !deadLetters.awaitsJournal()) {
             context.journalBackpressure().removeCapacityListener(capacityListener);
         } else {
@@ -80,7 +90,7 @@ public final class LoopQueueHost implements QueueHost {
 
     private void onJournalCapacity() {
         deadLetters.onJournalCapacity();
-        history.flush();
+        observer.flush();
         awaitingJournal.forEach(context.loop()::execute);
         awaitingJournal.clear();
         if (context == host.home()) {
@@ -145,7 +155,11 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public void addObservers(QueueState queue) {
-        queue.addObserver(new QueueTracer(queue, history));
+        for (HostExtension each : host.extensions()) {
+            if (each.observerOf(queue) instanceof MessageObserver own) {
+                queue.addObserver(own);
+            }
+        }
     }
 
     @Override

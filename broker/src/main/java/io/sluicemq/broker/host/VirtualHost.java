@@ -85,7 +85,6 @@ public final class VirtualHost implements RoutingView {
     private final TopologyEvents events = new TopologyEvents(this);
     /** The consumers of all subscriptions of each topic. */
     private final PerNameCounter topicConsumers = new PerNameCounter();
-    private final HistoryStreams histories = new HistoryStreams(this);
     private final LoopContext home;
     private final LoopQueueHost[] queueHosts;
     private final TenantDiskAllowance diskAllowance = new TenantDiskAllowance(this::account);
@@ -134,7 +133,6 @@ public final class VirtualHost implements RoutingView {
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         topologyListeners.add(events);
-        topologyListeners.add(histories);
         this.xa = new XaBranchRegistry(name, home, contexts, share(Resource.XA_MEMORY), queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
@@ -171,10 +169,6 @@ public final class VirtualHost implements RoutingView {
 
     PerNameCounter topicConsumers() {
         return topicConsumers;
-    }
-
-    public HistoryStreams histories() {
-        return histories;
     }
 
     public TenantDiskAllowance diskAllowance() {
@@ -261,9 +255,9 @@ public final class VirtualHost implements RoutingView {
         return holder;
     }
 
-    /** Returns the number of queues without the streams of histories. May be called from any thread. */
+    /** Returns the number of queues that count against the quota. May be called from any thread. */
     public int queueCount() {
-        return Math.max(0, table().queueCount() - 2 * histories.catalog().all().size());
+        return (int) usage.queues().used();
     }
 
     public ResourceQuotas usage() {
@@ -299,6 +293,9 @@ public final class VirtualHost implements RoutingView {
     public void extend(List<HostExtension> all, Function<QueueKind, QueueStorage> storageByKind) {
         extensions = all;
         storage = storageByKind;
+        for (LoopQueueHost each : queueHosts) {
+            each.findObserver();
+        }
     }
 
     QueueStorage storageOf(QueueKind kind) {
@@ -702,7 +699,7 @@ public final class VirtualHost implements RoutingView {
 
     @Override
     public PublishObserver observer(Loop here) {
-        return queueHosts[here.index()].history();
+        return queueHosts[here.index()].observer();
     }
 
     public LoopQueueHost queueHost(int loopIndex) {

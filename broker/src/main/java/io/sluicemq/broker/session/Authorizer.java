@@ -18,7 +18,6 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.history.HistoryAccess;
 import io.sluicemq.broker.host.TopologyWriter;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
@@ -47,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * <p>No rule depends on the form of a name, and an argument can only require more permissions.
  */
 @LoopOwned
-public final class Authorizer implements HistoryAccess {
+public final class Authorizer implements ReadPermissions {
 
     private static final String DEFAULT_EXCHANGE = "";
     private static final String TOPIC_EXCHANGE = "amq.topic";
@@ -270,21 +269,21 @@ public final class Authorizer implements HistoryAccess {
 
     /** Ownership grants nothing here, because an earlier queue of this name may have been another user's subscription. */
     @Override
-    public boolean mayTraceQueue(String name) {
+    public boolean mayReadPast(String name) {
         return permissions().allows(Permission.READ, name) && (permissions().allowsExchange(Permission.READ, name)
                 || (host.table().queue(name) != null && ownershipOf(name).user() == null));
     }
 
     @Override
-    public boolean mayTraceUnrouted(String exchange, String key, boolean shortened) {
+    public boolean mayReadUnrouted(String exchange, String key, boolean shortened) {
         return exchange.equals(DEFAULT_EXCHANGE)
                 ? permissions().allows(Permission.READ, key)
                 : mayReadFrom(exchange, shortened ? null : key);
     }
 
     @Override
-    public @Nullable BrokerError checkReplay(String queue) {
-        return mayTraceQueue(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
+    public @Nullable BrokerError checkReadPast(String queue) {
+        return mayReadPast(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
     }
 
     /** A subscriber always needs the topic, and a permission for queues alone opens no user's subscription. */

@@ -16,7 +16,6 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.history.HistoryAccess;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -217,7 +216,7 @@ public final class SessionConsumers implements ConsumerOperations {
                 : session.topology().accessibleQueue(name, callback);
     }
 
-    public HistoryAccess historyAccess() {
+    public ReadPermissions readPermissions() {
         return authorizer;
     }
 

@@ -55,7 +55,7 @@ class TrafficRecorderTest {
     }
 
     private long bytes() {
-        return settled(admin.metrics()).counters().get(Counter.TRAFFIC_SAMPLE_BYTES);
+        return settled(admin.metrics()).counters().get(Counter.TRAFFIC_HISTORY_BYTES);
     }
 
     @Test

@@ -41,7 +41,7 @@ class PublishPathRulesTest {
                         BROKER + "feature.link.StreamReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
-                .containsOnly("MessageOperation.publish", "MessageOperation.retry", "MessageOperation.replay");
+                .containsOnly("MessageOperation.publish", "MessageOperation.retry", "ReplayOperation.publish");
     }
 
     @Test

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.session.ReadPermissions;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The constants number the fields. Empty fields at the end are omitted.
  */
 @LoopOwned
-public final class EventBlockReader {
+final class EventBlockReader {
     static final int QUEUE = 0;
     static final int CLIENT = 1;
     static final int REASON = 2;
@@ -63,7 +64,7 @@ public final class EventBlockReader {
     private int at;
     private int next = Long.BYTES + Character.BYTES;
 
-    public EventBlockReader(byte[] bytes) {
+    EventBlockReader(byte[] bytes) {
         this.block = bytes;
         this.baseMillis = i64(0);
         this.offsets = new int[u16(Long.BYTES)];
@@ -90,7 +91,7 @@ public final class EventBlockReader {
     }
 
     /** Moves to the next event, or returns false. */
-    public boolean next() {
+    boolean next() {
         if (next == block.length) {
             return false;
         }
@@ -99,15 +100,15 @@ public final class EventBlockReader {
         return true;
     }
 
-    public HistoryEventKind kind() {
+    HistoryEventKind kind() {
         return KINDS[block[at]];
     }
 
-    public long number() {
+    long number() {
         return i64(at + NUMBER_AT);
     }
 
-    public long timeMillis() {
+    long timeMillis() {
         return baseMillis + i32(at + TIME_AT);
     }
 
@@ -134,7 +135,7 @@ public final class EventBlockReader {
     }
 
     /** Returns whether a send has one of the {@link TraceKeys}. */
-    public boolean hasAny(TraceKeys keys) {
+    boolean hasAny(TraceKeys keys) {
         for (int field = MESSAGE_ID; field <= TRACE_ID; field++) {
             int offset = offsets[indexOf(field)];
             int from = offset + Character.BYTES;
@@ -146,7 +147,8 @@ public final class EventBlockReader {
     }
 
     /** Returns the message of a send without its body, for a selector; null if the event lacks the header. */
-    public @Nullable Message message(Function<String, @Nullable MessageFormat> formats) {
+    @Nullable
+    Message message(Function<String, @Nullable MessageFormat> formats) {
         int offset = offsets[indexOf(HEADER)];
         if (formatIndex != indexOf(FORMAT)) {
             formatIndex = indexOf(FORMAT);
@@ -180,13 +182,13 @@ public final class EventBlockReader {
     }
 
     /** Returns whether a user may see some part of a send's route. */
-    public boolean isVisible(HistoryAccess access) {
+    boolean isVisible(ReadPermissions access) {
         for (int field = FIRST_TARGET; field < fieldCount(); field++) {
-            if (access.mayTraceQueue(text(field))) {
+            if (access.mayReadPast(text(field))) {
                 return true;
             }
         }
-        return isUnrouted() && access.mayTraceUnrouted(
+        return isUnrouted() && access.mayReadUnrouted(
                 text(EXCHANGE), text(ROUTING_KEY), EventBlockWriter.isTooLong(text(ROUTING_KEY)));
     }
 
@@ -195,9 +197,9 @@ public final class EventBlockReader {
     }
 
     /** Returns the part of a send's route that a user may see, or null if there is none. */
-    MessageTrace.@Nullable Route route(HistoryAccess access) {
+    MessageTrace.@Nullable Route route(ReadPermissions access) {
         List<String> queues =
-                IntStream.range(FIRST_TARGET, fieldCount()).mapToObj(this::text).filter(access::mayTraceQueue).toList();
+                IntStream.range(FIRST_TARGET, fieldCount()).mapToObj(this::text).filter(access::mayReadPast).toList();
         return isVisible(access) ? new MessageTrace.Route(text(EXCHANGE), text(ROUTING_KEY), queues) : null;
     }
 }

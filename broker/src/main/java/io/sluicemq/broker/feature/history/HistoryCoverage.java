@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds the periods that one history does not cover. It must see all events, in the order of their stream. */
 @LoopOwned
-public final class HistoryCoverage {
+final class HistoryCoverage {
     private static final int MAX_GAPS = 16;
 
     private record Gap(long fromMillis, long toMillis, String cause) {}
@@ -23,11 +23,11 @@ public final class HistoryCoverage {
     private @Nullable HistoryEventKind previous;
 
     /** @param emptySinceMillis the start of a history that has no events */
-    public HistoryCoverage(long emptySinceMillis) {
+    HistoryCoverage(long emptySinceMillis) {
         this.sinceMillis = emptySinceMillis;
     }
 
-    public void accept(EventBlockReader event) {
+    void accept(EventBlockReader event) {
         HistoryEventKind kind = event.kind();
         long time = event.timeMillis();
         sinceMillis = previous == null ? time : sinceMillis;
@@ -53,21 +53,21 @@ public final class HistoryCoverage {
     }
 
     /** Keeps an idle period before the oldest event from counting as discarded. The value 0 means unknown. */
-    public void discardedUntil(long millis) {
+    void discardedUntil(long millis) {
         discardedUntilMillis = millis;
     }
 
-    public long sinceMillis() {
+    long sinceMillis() {
         return sinceMillis;
     }
 
     /** Returns whether the content of some message was not stored. */
-    public boolean lacksContents() {
+    boolean lacksContents() {
         return lacksContents;
     }
 
     /** Describes the events that may be missing from a period; empty if it is complete. */
-    public List<String> missing(long fromMillis, long toMillis) {
+    List<String> missing(long fromMillis, long toMillis) {
         List<String> reasons = new ArrayList<>();
         // Each loop writes its own blocks, so a discarded one may overlap the oldest that remains.
         long horizon = discardedUntilMillis != 0 ? discardedUntilMillis : sinceMillis + HistoryRecorder.FLUSH_MILLIS;

@@ -3,7 +3,7 @@ package io.sluicemq.broker.feature.history;
 import java.util.Locale;
 
 /** The kinds of event in a message history. The journal stores their ordinals, so add new ones at the end. */
-public enum HistoryEventKind {
+enum HistoryEventKind {
     SENT,
     DEAD_LETTERED,
     REPLAYED,
@@ -29,14 +29,14 @@ public enum HistoryEventKind {
     RESUMED;
 
     /** The reason of an {@link #ENQUEUED} event whose message does not survive a restart. */
-    public static final String TRANSIENT = "transient";
+    static final String TRANSIENT = "transient";
 
     /** Returns whether the event has a route and the IDs that the producer has set. */
-    public boolean isSend() {
+    boolean isSend() {
         return this == SENT || this == DEAD_LETTERED || this == REPLAYED;
     }
 
-    public String label() {
+    String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 }

@@ -22,7 +22,6 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.HistorySettings;
-import io.sluicemq.broker.settings.config.HistoryEventFormat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -45,7 +44,7 @@ import org.jspecify.annotations.Nullable;
  * recording one never re-enters the journal or a queue.
  */
 @LoopOwned
-public final class HistoryRecorder implements PublishObserver {
+final class HistoryRecorder implements PublishObserver {
     /** The longest time for which an event stays in memory while the journal has capacity. */
     static final long FLUSH_MILLIS = 100;
 
@@ -81,7 +80,7 @@ public final class HistoryRecorder implements PublishObserver {
     /** Starts at a random value, so that no other loop, start or shard uses the same numbers. */
     private long nextNumber;
 
-    public HistoryRecorder(
+    HistoryRecorder(
             LoopContext context, Supplier<MessageHistory.Catalog> catalog, Supplier<String> randomNames) {
         this.context = context;
         this.catalog = catalog;
@@ -310,7 +309,7 @@ public final class HistoryRecorder implements PublishObserver {
     }
 
     /** Writes an event about a history itself. */
-    public void mark(MessageHistory history, HistoryEventKind kind) {
+    void mark(MessageHistory history, HistoryEventKind kind) {
         bufferOf(history).add(null, context.loop().currentTimeMillis(), kind, null);
         flush();
     }
@@ -360,7 +359,7 @@ public final class HistoryRecorder implements PublishObserver {
     }
 
     /** Reports, on this loop, whether all events so far have reached their streams. */
-    public void flushAll(Consumer<Boolean> then) {
+    void flushAll(Consumer<Boolean> then) {
         Completion recorded = Completion.of(context.loop(), _ -> {
             flush();
             boolean complete = buffers.isEmpty();

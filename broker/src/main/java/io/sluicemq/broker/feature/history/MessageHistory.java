@@ -7,9 +7,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The streams of one address pattern's history in one virtual host. */
-public record MessageHistory(HistorySettings settings, QueueProxy messages, QueueProxy events) {
+record MessageHistory(HistorySettings settings, QueueProxy messages, QueueProxy events) {
     /** The histories of a virtual host whose streams exist, and the settings that they follow. */
-    public record Catalog(AddressSettings settings, List<MessageHistory> all) {
+    record Catalog(AddressSettings settings, List<MessageHistory> all) {
         public static final Catalog EMPTY = new Catalog(AddressSettings.NONE, List.of());
 
         @Nullable

@@ -3,12 +3,12 @@ package io.sluicemq.broker.feature.history;
 import org.agrona.collections.Long2LongHashMap;
 
 /** A set of {@link io.sluicemq.api.message.HistoryId#number}s. Consecutive numbers take a few bits each. */
-public final class MessageNumberSet {
+final class MessageNumberSet {
     private static final int WORD_SHIFT = 6;
 
     private final Long2LongHashMap words = new Long2LongHashMap(0);
 
-    public void set(long number, boolean present) {
+    void set(long number, boolean present) {
         long word = words.get(keyOf(number));
         word = present ? word | 1L << number : word & ~(1L << number);
         if (word == 0) {
@@ -18,7 +18,7 @@ public final class MessageNumberSet {
         }
     }
 
-    public boolean contains(long number) {
+    boolean contains(long number) {
         return (words.get(keyOf(number)) & 1L << number) != 0;
     }
 
@@ -39,11 +39,11 @@ public final class MessageNumberSet {
         });
     }
 
-    public long size() {
+    long size() {
         return words.values().stream().mapToLong(Long::bitCount).sum();
     }
 
-    public long memoryBytes() {
+    long memoryBytes() {
         return 2L * Long.BYTES * words.capacity();
     }
 }

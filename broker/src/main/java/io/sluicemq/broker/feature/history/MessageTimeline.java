@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.admin.MessageTrace.Event;
 import io.sluicemq.api.admin.MessageTrace.Route;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.session.ReadPermissions;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * those of different loops do not.
  */
 @LoopOwned
-public final class MessageTimeline {
+final class MessageTimeline {
     private static final int MAX_EVENTS = 1000;
 
     /** The memory of an event without its texts, including its form in the response. */
@@ -56,7 +57,7 @@ public final class MessageTimeline {
         }
     }
 
-    private final HistoryAccess access;
+    private final ReadPermissions access;
     private final List<Step> steps = new ArrayList<>();
     private final Map<String, Copies> queues = new LinkedHashMap<>();
     private String messageId = "";
@@ -66,12 +67,12 @@ public final class MessageTimeline {
     private boolean shortened;
     private long stepBytes;
 
-    public MessageTimeline(HistoryAccess access) {
+    MessageTimeline(ReadPermissions access) {
         this.access = access;
     }
 
     /** Takes an event of this message, a purge or a restart. */
-    public void accept(EventBlockReader event) {
+    void accept(EventBlockReader event) {
         String queue = event.text(EventBlockReader.QUEUE);
         String reason = event.text(EventBlockReader.REASON);
         if (event.kind() == HistoryEventKind.RESTARTED) {
@@ -84,7 +85,7 @@ public final class MessageTimeline {
             onSent(event);
         } else if (queue.isEmpty()
                 ? event.kind() == HistoryEventKind.DISCARDED
-                : access.mayTraceQueue(queue) && apply(event, queues.computeIfAbsent(queue, _ -> new Copies()))) {
+                : access.mayReadPast(queue) && apply(event, queues.computeIfAbsent(queue, _ -> new Copies()))) {
             add(event, null);
         }
     }
@@ -170,12 +171,13 @@ public final class MessageTimeline {
         stepBytes += step.memoryBytes();
     }
 
-    public long memoryBytes() {
+    long memoryBytes() {
         return stepBytes + (long) TARGET_BYTES * queues.size();
     }
 
     /** Returns null if retention has overtaken the search. */
-    public @Nullable MessageTrace finish(HistoryCoverage coverage) {
+    @Nullable
+    MessageTrace finish(HistoryCoverage coverage) {
         // The clocks of two loops differ slightly, but no event precedes the send that has caused it.
         Map<Integer, Long> sendTimes = new HashMap<>();
         steps.stream().filter(each -> each.kind.isSend())

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * record is then read for its {@link HistoryId}, and the queue's later events wait, so that they stay in order.
  */
 @LoopOwned
-public final class QueueTracer implements MessageObserver, QueueJournal.MessageReadCallback {
+final class QueueTracer implements MessageObserver, QueueJournal.MessageReadCallback {
     private static final int WAITING_BYTES = 128;
     private static final int BATCH = 1024;
     private static final long BATCH_BYTES = 256 << 10;
@@ -55,13 +55,13 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
     /** For the stream of a history, when its latest discarded entry was appended; 0 if there is none since the start. */
     private long discardedUntilMillis;
 
-    public QueueTracer(QueueState queue, HistoryRecorder recorder) {
+    QueueTracer(QueueState queue, HistoryRecorder recorder) {
         this.queue = queue;
         this.recorder = recorder;
     }
 
     /** May be called on any loop. */
-    public static QueueTracer of(Queue queue) {
+    static QueueTracer of(Queue queue) {
         return requireNonNull(queue.observer(QueueTracer.class));
     }
 
@@ -133,7 +133,7 @@ public final class QueueTracer implements MessageObserver, QueueJournal.MessageR
         }
     }
 
-    public long discardedUntilMillis() {
+    long discardedUntilMillis() {
         return discardedUntilMillis;
     }
 

@@ -5,14 +5,15 @@ import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.session.ReadPermissions;
 import java.util.Set;
 
 /** Finds the messages of one queue that a replay selects, by following the queue's events in one history. */
 @LoopOwned
-public final class ReplaySelection {
+final class ReplaySelection {
     private final String queue;
     private final HistoryQuery query;
-    private final HistoryAccess access;
+    private final ReadPermissions access;
     private final MessageNumberSet selected = new MessageNumberSet();
 
     // A purge and a restart do not name their messages, so their reasons need the state of the queue.
@@ -23,7 +24,7 @@ public final class ReplaySelection {
     private long cleared;
     private long clearedAndKnown;
 
-    public ReplaySelection(String queue, HistoryQuery query, HistoryAccess access) {
+    ReplaySelection(String queue, HistoryQuery query, ReadPermissions access) {
         this.queue = queue;
         this.query = query;
         this.access = access;
@@ -32,7 +33,7 @@ public final class ReplaySelection {
                         .contains(query.reason());
     }
 
-    public void accept(EventBlockReader event) {
+    void accept(EventBlockReader event) {
         if (event.kind() == HistoryEventKind.RESTARTED) {
             onRestarted(event);
         } else if (event.kind().isSend()) {
@@ -101,21 +102,21 @@ public final class ReplaySelection {
         transients = new MessageNumberSet();
     }
 
-    public MessageNumberSet selected() {
+    MessageNumberSet selected() {
         return selected;
     }
 
     /** Returns the number of messages that the selected purges or deletions have removed. */
-    public long cleared() {
+    long cleared() {
         return cleared;
     }
 
     /** Returns how many of those this history knows. */
-    public long clearedAndKnown() {
+    long clearedAndKnown() {
         return clearedAndKnown;
     }
 
-    public long memoryBytes() {
+    long memoryBytes() {
         return selected.memoryBytes() + ready.memoryBytes() + unacknowledged.memoryBytes() + transients.memoryBytes();
     }
 }

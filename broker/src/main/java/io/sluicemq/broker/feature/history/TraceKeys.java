@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Gives the IDs of a message and those of a search the same form, whatever the protocol. */
-public final class TraceKeys {
+final class TraceKeys {
     private static final String TYPED = "ID:AMQP_";
     private static final String BINARY = TYPED + "BINARY:";
     private static final int MAX_CHARACTERS = 200;
@@ -24,7 +24,7 @@ public final class TraceKeys {
     private final byte[][] sorted;
 
     /** Collects the keys that the IDs of a search can stand for. MQTT's correlation data is binary. */
-    public TraceKeys(Set<String> ids) {
+    TraceKeys(Set<String> ids) {
         this.sorted = ids.stream()
                 .flatMap(each -> Stream.of(id(each), traceId(each), each.startsWith("ID:") ? id(each.substring(3)) : "",
                         id(BINARY + HexFormat.of().withUpperCase().formatHex(each.getBytes(UTF_8)))))

@@ -99,8 +99,8 @@ public final class LoopMetrics {
 
     /** Returns this loop's share of the counters, including the values that its components keep themselves. */
     public BrokerCounters snapshot() {
-        counters.set(Counter.TRAFFIC_SAMPLE_BYTES, samples.bytes());
-        counters.set(Counter.BLOCKING_EPISODE_BYTES, episodes.bytes());
+        counters.set(Counter.TRAFFIC_HISTORY_BYTES, samples.bytes());
+        counters.set(Counter.BLOCKING_HISTORY_BYTES, episodes.bytes());
         counters.set(Counter.EVICTED_EPISODES, episodes.evicted());
         counters.set(Counter.CONFIRMS_OUTSTANDING, confirmMetrics.outstanding());
         counters.set(Counter.CONFIRMS_ACCEPTED, confirmMetrics.completed() - confirmMetrics.rejected());

@@ -98,7 +98,7 @@ public record BrokerConfig(
                 return format;
             }
         }
-        return name.equals(HistoryEventFormat.HISTORY_EVENTS.name()) ? HistoryEventFormat.HISTORY_EVENTS : null;
+        return null;
     }
 
     /** Creates a configuration that generates names from 128 random bits. */

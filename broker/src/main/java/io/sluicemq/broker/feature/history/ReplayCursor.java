@@ -1,4 +1,4 @@
-package io.sluicemq.broker.admin;
+package io.sluicemq.broker.feature.history;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.HistoryQuery;
@@ -7,10 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.history.MessageHistory;
-import io.sluicemq.broker.feature.history.MessageNumberSet;
-import io.sluicemq.broker.feature.history.ReplaySelection;
-import io.sluicemq.broker.feature.history.TraceKeys;
+import io.sluicemq.broker.admin.AdminActions;
 import io.sluicemq.broker.queue.MessageScan.Slice;
 import java.util.Iterator;
 import java.util.List;
@@ -18,7 +15,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Supplies a {@link MessageOperation} with messages from the histories. The events of each history select them, and its
+ * Supplies a {@link ReplayOperation} with messages from the histories. The events of each history select them, and its
  * stream of messages then returns them in the order in which they were stored. Owned by the session's loop.
  */
 @LoopOwned
@@ -41,7 +38,7 @@ final class ReplayCursor {
     ReplayCursor(AdminActions.AdminAction<?> action, String queue, HistoryQuery query) {
         this.queue = queue;
         this.query = query;
-        this.selection = new ReplaySelection(queue, query, action.session().consumers().historyAccess());
+        this.selection = new ReplaySelection(queue, query, action.session().consumers().readPermissions());
         this.scanner = new HistoryScanner(action, query, () -> named.memoryBytes() + selection.memoryBytes());
         this.remaining = scanner.histories().iterator();
     }
@@ -49,7 +46,7 @@ final class ReplayCursor {
     /** Fetches up to {@code max} further messages. Each call checks the permissions again. */
     void next(int max, Consumer<Slice> then) {
         if (!query.reason().equals(HistoryQuery.UNROUTED) // such messages are checked one by one
-                && scanner.access().checkReplay(queue) instanceof BrokerError refusal) {
+                && scanner.access().checkReadPast(queue) instanceof BrokerError refusal) {
             then.accept(new Slice(List.of(), 0, 0, null, 0, refusal));
         } else if (messages == null) {
             MessageHistory history = remaining.next();

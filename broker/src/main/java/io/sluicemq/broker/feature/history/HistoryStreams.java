@@ -1,4 +1,4 @@
-package io.sluicemq.broker.host;
+package io.sluicemq.broker.feature.history;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.Ownership;
@@ -10,10 +10,14 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.history.HistoryEventKind;
-import io.sluicemq.broker.feature.history.HistoryRecorder;
-import io.sluicemq.broker.feature.history.MessageHistory;
+import io.sluicemq.broker.host.BrokerQueueOwner;
+import io.sluicemq.broker.host.HostExtension;
+import io.sluicemq.broker.host.TopologyListener;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.queue.entry.MessageObserver;
+import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.settings.HistorySettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -26,12 +30,16 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Creates and deletes the streams of a virtual host's histories as its settings change. Owned by the topology's loop. */
+/**
+ * A virtual host's histories: creates and deletes their streams as the settings change, and supplies the observers that
+ * fill them. Owned by the topology's loop.
+ */
 @LoopOwned
 public final class HistoryStreams implements HostExtension, TopologyListener {
     private static final Logger LOG = LoggerFactory.getLogger(HistoryStreams.class);
 
     private final VirtualHost host;
+    private final List<HistoryRecorder> recorders;
     private final SnapshotRef<MessageHistory.Catalog> catalog = new SnapshotRef<>(MessageHistory.Catalog.EMPTY);
 
     /** The streams that exist and are not being deleted, by name. */
@@ -42,12 +50,27 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
 
     private boolean stopped;
 
-    HistoryStreams(VirtualHost host) {
+    public HistoryStreams(VirtualHost host) {
         this.host = host;
+        this.recorders = host.home().loops().stream()
+                .map(loop -> new HistoryRecorder(host.queueHost(loop.index()).context(), catalog::get,
+                        host.config().names()))
+                .toList();
+        host.topologyListeners().add(this);
+    }
+
+    @Override
+    public PublishObserver observerOn(Loop loop) {
+        return recorders.get(loop.index());
+    }
+
+    @Override
+    public MessageObserver observerOf(QueueState queue) {
+        return new QueueTracer(queue, recorders.get(queue.loop().index()));
     }
 
     /** May be called on any loop. */
-    public MessageHistory.Catalog catalog() {
+    MessageHistory.Catalog catalog() {
         return catalog.get();
     }
 
@@ -63,7 +86,7 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
     }
 
     private HistoryRecorder recorder() {
-        return host.queueHost(host.home().loop().index()).history();
+        return recorders.get(host.home().loop().index());
     }
 
     @Override
@@ -130,11 +153,11 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
     }
 
     /** Completes with whether the events of all loops have reached their streams. May be called from any thread. */
-    public CompletableFuture<Boolean> flush() {
+    CompletableFuture<Boolean> flush() {
         CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
         for (Loop loop : host.home().loops()) {
             CompletableFuture<Boolean> own = new CompletableFuture<>();
-            loop.execute(() -> host.queueHost(loop.index()).history().flushAll(own::complete));
+            loop.execute(() -> recorders.get(loop.index()).flushAll(own::complete));
             all = all.thenCombine(own, Boolean::logicalAnd);
         }
         return all;

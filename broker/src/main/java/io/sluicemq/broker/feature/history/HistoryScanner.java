@@ -1,4 +1,4 @@
-package io.sluicemq.broker.admin;
+package io.sluicemq.broker.feature.history;
 
 import static java.util.Objects.requireNonNull;
 
@@ -12,15 +12,13 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
+import io.sluicemq.broker.admin.AdminActions;
+import io.sluicemq.broker.admin.MessageCursor;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.history.EventBlockReader;
-import io.sluicemq.broker.feature.history.HistoryAccess;
-import io.sluicemq.broker.feature.history.HistoryCoverage;
-import io.sluicemq.broker.feature.history.MessageHistory;
-import io.sluicemq.broker.feature.history.QueueTracer;
 import io.sluicemq.broker.queue.MessageScan;
 import io.sluicemq.broker.queue.MessageScan.Match;
 import io.sluicemq.broker.queue.MessageScan.Slice;
+import io.sluicemq.broker.session.ReadPermissions;
 import io.sluicemq.broker.session.ServerSession;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -58,7 +56,7 @@ final class HistoryScanner {
      */
     private record Section(String after, String lastBlock, int blocks, long summary) {}
 
-    private final HistoryAccess access;
+    private final ReadPermissions access;
     private final List<MessageHistory> histories;
     private final @Nullable MessageFilter filter;
 
@@ -80,8 +78,8 @@ final class HistoryScanner {
         this.action = action;
         this.session = action.session();
         this.memoryBytes = memoryBytes;
-        this.access = session.consumers().historyAccess();
-        this.histories = session.host().histories().catalog().all();
+        this.access = session.consumers().readPermissions();
+        this.histories = session.host().extension(HistoryStreams.class).catalog().all();
         this.filter =
                 MessageCursor.parse(session, query.selector(), BrokerError.Kind.VIRTUAL_HOST, session.virtualHost());
         if (histories.isEmpty()) {
@@ -95,7 +93,7 @@ final class HistoryScanner {
         action.onEnd(() -> share().acquire(-chargedBytes));
     }
 
-    HistoryAccess access() {
+    ReadPermissions access() {
         return access;
     }
 
@@ -118,12 +116,13 @@ final class HistoryScanner {
 
     /** Continues once the streams have the events so far. */
     void start(Runnable then) {
-        var _ = session.host().histories().flush().thenAccept(complete -> session.loop().execute(() -> {
-            if (!complete) {
-                incomplete.add("the latest events wait for capacity in the journal");
-            }
-            action.guarded(then);
-        }));
+        var _ = session.host().extension(HistoryStreams.class).flush()
+                .thenAccept(complete -> session.loop().execute(() -> {
+                    if (!complete) {
+                        incomplete.add("the latest events wait for capacity in the journal");
+                    }
+                    action.guarded(then);
+                }));
     }
 
     void report(MessageHistory history, String reason) {

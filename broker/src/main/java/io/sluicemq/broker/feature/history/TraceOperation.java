@@ -1,4 +1,4 @@
-package io.sluicemq.broker.admin;
+package io.sluicemq.broker.feature.history;
 
 import static java.util.Objects.requireNonNull;
 
@@ -8,13 +8,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.history.EventBlockReader;
-import io.sluicemq.broker.feature.history.HistoryCoverage;
-import io.sluicemq.broker.feature.history.HistoryEventKind;
-import io.sluicemq.broker.feature.history.MessageHistory;
-import io.sluicemq.broker.feature.history.MessageNumberSet;
-import io.sluicemq.broker.feature.history.MessageTimeline;
-import io.sluicemq.broker.feature.history.TraceKeys;
+import io.sluicemq.broker.admin.AdminActions;
+import io.sluicemq.broker.admin.OperationAudit;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -29,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * their paths. A selector reads the messages only if the event of a send lacks the header. Owned by the session's loop.
  */
 @LoopOwned
-final class TraceOperation {
+public final class TraceOperation {
     /** The work of decoding a header or checking a permission, in the units of {@link MessageFilter#cost}. */
     private static final long SEND_COST = 256;
 
@@ -49,7 +45,7 @@ final class TraceOperation {
     private MessageNumberSet matches = new MessageNumberSet();
     private boolean lacksHeaders;
 
-    TraceOperation(AdminActions.AdminAction<MessageTrace.Result> action, HistoryQuery query) {
+    public TraceOperation(AdminActions.AdminAction<MessageTrace.Result> action, HistoryQuery query) {
         this.action = action;
         this.query = query;
         this.keys = new TraceKeys(query.ids());
@@ -59,7 +55,16 @@ final class TraceOperation {
         this.remaining = scanner.histories().iterator();
     }
 
-    void start() {
+    /** Describes the conditions of a trace or replay. */
+    public static String describe(HistoryQuery query) {
+        return OperationAudit.quote(" matching ", query.selector())
+                + OperationAudit.quote(" with the IDs ", String.join(",", query.ids()))
+                + OperationAudit.quote(" with the reason ", query.reason())
+                + (query.sinceMillis() == 0 ? "" : " since " + Instant.ofEpochMilli(query.sinceMillis()))
+                + (query.untilMillis() == Long.MAX_VALUE ? "" : " until " + Instant.ofEpochMilli(query.untilMillis()));
+    }
+
+    public void start() {
         scanner.start(this::nextHistory);
     }
 

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.settings.config;
+package io.sluicemq.broker.feature.history;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;

@@ -1,0 +1,79 @@
+package io.sluicemq.broker.feature.history;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.HistoryQuery;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admin.AdminActions.AdminAction;
+import io.sluicemq.broker.admin.MessageOperation;
+import io.sluicemq.broker.admin.OperationAudit;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.MessageScan.Slice;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.transaction.LocalTransaction;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Sends the messages that the histories have recorded for a queue to a target queue. Owned by the session's loop. */
+@LoopOwned
+public final class ReplayOperation extends MessageOperation {
+    private final ServerSession session;
+    private final String target;
+    private final HistoryQuery query;
+    private final ReplayCursor cursor;
+
+    /** @throws OperationRejectedException if the selector is invalid or the virtual host has no history */
+    public ReplayOperation(AdminAction<MessageOperationStatus> action, String queue, HistoryQuery query,
+            MessageAction messageAction,
+            Consumer<MessageOperationStatus> progress, OperationAudit audit, CompletableFuture<?> cancellation) {
+        super(action, queue, messageAction, progress.andThen(audit::onProgress), audit::onEnd, cancellation);
+        this.session = action.session();
+        this.target = messageAction.routingKey();
+        this.query = query;
+        this.cursor = new ReplayCursor(action, queue, query);
+    }
+
+    public void start() {
+        startFetching(query.limit(), query.ids().size());
+    }
+
+    @Override
+    protected @Nullable BrokerError checkTarget() {
+        if (session.producers().checkPublishAccess("", target) instanceof BrokerError refusal) {
+            return refusal;
+        }
+        // An internal queue would pass the message on to its original address.
+        return session.host().table().queue(target) instanceof QueueProxy queue
+                && !queue.ownership().is(Ownership.Kind.INTERNAL) ? null : session.host().noQueue(target);
+    }
+
+    @Override
+    protected void fetch(int max, Consumer<Slice> then) {
+        cursor.next(max, then);
+    }
+
+    /** Keeps the address that consumers dispatch on, and drops the time-to-live and delivery time. */
+    @Override
+    protected boolean publish(LocalTransaction transaction, Message message) {
+        QueueProxy queue = session.host().table().queue(target);
+        if (queue == null || checkTarget() != null) {
+            return false;
+        }
+        transaction.enqueue(message.deadLettered(message.exchange(), message.routingKey(), List.of(), message.deaths())
+                .historyId(requireNonNull(message.historyId()).nextHop()), queue);
+        return true;
+    }
+
+    @Override
+    protected @Nullable BrokerError incompleteness() {
+        return cursor.incompleteness();
+    }
+}
