@@ -160,7 +160,8 @@ public final class BrokerEngine implements BridgeBroker {
 
     private VirtualHost newHost(TopologyRecord.HostPlaced placed, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
-        VirtualHost host = new VirtualHost(placed.host(), placed.secret(), home, contexts, credits, Features.withOwnFormats(settings), queueIds, queuesByUser);
+        VirtualHost host = new VirtualHost(placed.host(), placed.secret(), home, contexts, credits,
+                Features.withOwnFormats(settings), queueIds, queuesByUser);
         host.extend(Features.extensionsOf(host, placed, sessions[home.loop().index()]), Features::storageOf);
         return host;
     }

@@ -29,7 +29,6 @@ public final class Features {
 
     private Features() {}
 
-
     /** Adds the formats of the messages that the features write themselves. */
     static BrokerConfig withOwnFormats(BrokerConfig config) {
         return config.withFormats(
@@ -43,8 +42,9 @@ public final class Features {
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
     static JournalReplayer newReplayer(AddressSettings settings) {
-        return new JournalReplayer(settings, List.of(new PlacementReplayer(), new SessionReplayer(), new LinkReplayer()), Features::storageOf);
-}
+        return new JournalReplayer(settings,
+                List.of(new PlacementReplayer(), new SessionReplayer(), new LinkReplayer()), Features::storageOf);
+    }
 
     static QueueStorage storageOf(QueueKind kind) {
         return switch (kind) {
