@@ -26,18 +26,18 @@ public final class BoundedUsage {
     private volatile long maxBytes = UNLIMITED;
     private volatile long maxMessages = UNLIMITED;
     private volatile boolean limited;
-    private volatile boolean shared;
+    private volatile boolean concurrent;
     private volatile boolean hasWaiters;
 
-    /** Creates unlimited counters; {@code shared} lets other loops update them from the start. */
-    public BoundedUsage(boolean shared) {
-        this.shared = shared;
+    /** Creates unlimited counters; {@code concurrent} lets other loops update them from the start. */
+    public BoundedUsage(boolean concurrent) {
+        this.concurrent = concurrent;
     }
 
     /** Sets the limits, either of which may be {@link #UNLIMITED}. Call on the home loop. */
     public void setLimits(long byteLimit, long messageLimit) {
         boolean any = byteLimit != UNLIMITED || messageLimit != UNLIMITED;
-        shared |= any;
+        concurrent |= any;
         maxBytes = byteLimit;
         maxMessages = messageLimit;
         limited = any;
@@ -112,7 +112,7 @@ public final class BoundedUsage {
 
     /** Acquires capacity regardless of the limits. Call on the home loop unless the counters are shared. */
     public void acquire(long byteCount, long messageCount) {
-        if (shared) {
+        if (concurrent) {
             updatePeak(bytes.addAndGet(byteCount));
             messages.addAndGet(messageCount);
         } else {
@@ -127,7 +127,7 @@ public final class BoundedUsage {
      * @return whether the caller must tell the home loop to wake waiters; true at most once per {@link #clearPendingWakeup}
      */
     public boolean release(long byteCount, long messageCount) {
-        if (!shared) {
+        if (!concurrent) {
             bytes.lazySet(bytes.getPlain() - byteCount);
             messages.lazySet(messages.getPlain() - messageCount);
             return false;

@@ -95,7 +95,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private final BridgedQueueNames names;
     private final ConnectionLogger log;
     private final OneShotTimer drainTimeout;
-    private final SharedReceiveWindow window = new SharedReceiveWindow();
+    private final ConnectionReceiveWindow window = new ConnectionReceiveWindow();
     private final TopicRoutes topics = new TopicRoutes(this);
     private final Map<RouteKey, QueueRoute> routes = new LinkedHashMap<>();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
@@ -165,7 +165,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return dialect;
     }
 
-    SharedReceiveWindow window() {
+    ConnectionReceiveWindow window() {
         return window;
     }
 

@@ -11,7 +11,7 @@ public interface ConsumerHandle {
     /** Cancels the consumer. Deliveries may arrive until the callback runs; the client keeps unsettled ones. */
     void cancel(Callback<@Nullable Void> callback);
 
-    /** Grants {@link ConsumerSpec#sharedCredit shared credit} in response to {@link ConsumerTarget#onCreditNeeded}. */
+    /** Grants {@link ConsumerSpec#pooledCredit shared credit} in response to {@link ConsumerTarget#onCreditNeeded}. */
     void grant(int messages);
 
     /** Grants shared credit that the consumer keeps while it is idle, so that it takes turns with other consumers. */

@@ -49,7 +49,7 @@ public record ConsumerSpec(
     public enum CreditMode {
         NONE,
         /** Each delivery needs a {@link ConsumerHandle#grant grant} from a pool shared with other consumers. */
-        SHARED,
+        POOLED,
         /** The delivery count must be below the {@link ConsumerHandle#limit limit}, which starts at zero. */
         LIMIT
     }
@@ -57,9 +57,9 @@ public record ConsumerSpec(
     /** Describes a destructive consumer without a filter. */
     public ConsumerSpec(
             String queue, String tag, boolean settled, boolean exclusive, boolean noLocal, int prefetch,
-            boolean sharedCredit, int priority, Map<String, @Nullable Object> arguments) {
+            boolean pooledCredit, int priority, Map<String, @Nullable Object> arguments) {
         this(
-                queue, tag, settled, exclusive, noLocal, prefetch, sharedCredit ? CreditMode.SHARED : CreditMode.NONE,
+                queue, tag, settled, exclusive, noLocal, prefetch, pooledCredit ? CreditMode.POOLED : CreditMode.NONE,
                 priority,
                 false, null, arguments);
     }
@@ -69,7 +69,7 @@ public record ConsumerSpec(
         return new ConsumerSpec(queue, tag, true, exclusive, noLocal, 0, credit, priority, true, filter, arguments);
     }
 
-    public boolean sharedCredit() {
-        return credit == CreditMode.SHARED;
+    public boolean pooledCredit() {
+        return credit == CreditMode.POOLED;
     }
 }

@@ -499,23 +499,23 @@ public sealed class Message {
         return deaths;
     }
 
-    /** Sets the reference count. Each holder must call {@link #releaseShare}. */
-    public void share(RefCount holders) {
+    /** Sets the reference count. Each holder must call {@link #releaseReference}. */
+    public void countReferences(RefCount holders) {
         refCount = holders;
     }
 
-    /** Returns the argument of {@link #share}, or null. */
+    /** Returns the argument of {@link #countReferences}, or null. */
     public @Nullable RefCount holders() {
         return refCount;
     }
 
     /** Returns whether several queues hold the message, in which case its bytes are counted only once. */
-    public boolean isShared() {
+    public boolean isFannedOut() {
         return refCount != null;
     }
 
     /** Releases one reference and returns whether it was the last. */
-    public boolean releaseShare() {
+    public boolean releaseReference() {
         return Objects.requireNonNull(refCount).release();
     }
 
@@ -526,7 +526,7 @@ public sealed class Message {
 
     /** Like {@link #charge(MessageCapacityCharge)}, for one queue. A message that other queues share is copied. */
     public Message withCharge(@Nullable MessageCapacityCharge value) {
-        Message own = isShared() ? withBodyOf(this) : this;
+        Message own = isFannedOut() ? withBodyOf(this) : this;
         own.refCount = refCount;
         return own.charge(value);
     }

@@ -54,7 +54,7 @@ public record ConnectionDetails(
      * An AMQP 0-9-1 channel, or a session of another protocol.
      *
      * @param prefetch the limit on unsettled deliveries for each new consumer; 0 for no limit
-     * @param sharedPrefetch the limit for all consumers together; 0 for no limit
+     * @param channelPrefetch the limit for all consumers together; 0 for no limit
      * @param confirms whether publisher confirms are enabled
      * @param parkedMessages the number of publishes waiting for address capacity
      * @param blockedOn a description of the address and limit that block them; empty if none is blocked
@@ -66,7 +66,7 @@ public record ConnectionDetails(
             int consumers,
             long unsettled,
             int prefetch,
-            int sharedPrefetch,
+            int channelPrefetch,
             boolean confirms,
             boolean transactional,
             int parkedMessages,

@@ -88,7 +88,7 @@ public record AddressStateCollector(
                         context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES,
                         queue -> queue.kind() == QueueKind.HISTORY ? null : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
-            parts.add(sharedAccounts(host, filter::includes));
+            parts.add(aggregateAccounts(host, filter::includes));
         }
         return BatchedLoopQuery.concat(parts).thenCompose(this::resample);
     }
@@ -102,7 +102,7 @@ public record AddressStateCollector(
         QueueProxy queue = host.table().queue(account.name());
         CompletableFuture<List<AccountSample>> found;
         if (account.kind() != CapacityAccount.Kind.QUEUE) {
-            found = sharedAccounts(host, () -> List.of(account));
+            found = aggregateAccounts(host, () -> List.of(account));
         } else if (queue != null) {
             found = named(queue, new AddressFilter(null, null, false));
         } else {
@@ -155,7 +155,7 @@ public record AddressStateCollector(
                     }).thenApply(ignored -> List.copyOf(found.values())));
         }
         for (VirtualHost host : hosts.values()) {
-            parts.add(sharedAccounts(host, AddressStateCollector::isUnderPressure).thenApply(samples -> {
+            parts.add(aggregateAccounts(host, AddressStateCollector::isUnderPressure).thenApply(samples -> {
                 PressureCandidates found = new PressureCandidates(host.name(), max);
                 samples.forEach(each -> found.add(each.account(), () -> each));
                 return List.of(found);
@@ -253,7 +253,7 @@ public record AddressStateCollector(
     }
 
     /** A sample of an exchange's or virtual host's account. */
-    private record SharedAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos,
+    private record AggregateAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos,
             @Nullable Set<String> bound) {
 
         AccountSample with(List<QueueSample> queues) {
@@ -262,17 +262,17 @@ public record AddressStateCollector(
     }
 
     /** Samples the exchange and virtual host accounts, each with its largest queues. */
-    private CompletableFuture<List<AccountSample>> sharedAccounts(
+    private CompletableFuture<List<AccountSample>> aggregateAccounts(
             VirtualHost host, Predicate<CapacityAccount> filter) {
-        return sharedAccounts(host, () -> host.sharedAccounts().stream().filter(filter).toList());
+        return aggregateAccounts(host, () -> host.aggregateAccounts().stream().filter(filter).toList());
     }
 
-    private CompletableFuture<List<AccountSample>> sharedAccounts(
+    private CompletableFuture<List<AccountSample>> aggregateAccounts(
             VirtualHost host, Supplier<List<CapacityAccount>> accounts) {
         return BatchedLoopQuery.query(host.home().loop(), () -> {
             long now = host.home().loop().nanoTime();
             return accounts.get().stream()
-                    .map(account -> new SharedAccountSample(account, account.gate().tickets(), now,
+                    .map(account -> new AggregateAccountSample(account, account.gate().tickets(), now,
                             account.kind().isMulticast() ? host.boundQueues(account) : null))
                     .toList();
         }).thenCompose(others -> BatchedLoopQuery.concat(others.stream()
@@ -281,7 +281,7 @@ public record AddressStateCollector(
     }
 
     private CompletableFuture<List<QueueSample>> largestQueues(
-            VirtualHost host, SharedAccountSample other) {
+            VirtualHost host, AggregateAccountSample other) {
         int max = other.bound() == null ? MAX_QUEUES_PER_HOST : MAX_QUEUES_PER_EXCHANGE;
         Map<LoopContext, List<Queue>> bound = new IdentityHashMap<>();
         if (other.bound() != null) {

@@ -114,7 +114,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         CompletableFuture<List<LoopSample>> loops = loops();
         CompletableFuture<List<QueueSample>> queues = sampleQueues.get();
         CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
-                List.copyOf(hosts).stream().map(this::sharedAccounts).toList());
+                List.copyOf(hosts).stream().map(this::aggregateAccounts).toList());
         CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(contexts, context -> {
             CreditRegistry credits = sessions[context.loop().index()].credits();
             return BatchedLoopQuery.queryAll(context.loop(), credits::accounts, BatchedLoopQuery.QUEUES,
@@ -146,9 +146,9 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     }
 
     /** The exchange and virtual host accounts. */
-    private CompletableFuture<List<AccountSample>> sharedAccounts(VirtualHost host) {
+    private CompletableFuture<List<AccountSample>> aggregateAccounts(VirtualHost host) {
         return BatchedLoopQuery.query(
-                host.home().loop(), host.sharedAccounts(), BatchedLoopQuery.QUEUES,
+                host.home().loop(), host.aggregateAccounts(), BatchedLoopQuery.QUEUES,
                 account -> AccountSample.of(account, host.home().loop().nanoTime()).orElse(null));
     }
 

@@ -56,7 +56,7 @@ public interface PublishObserver {
      *
      * @param position of a record that names the tap, or {@link BrokerJournal#NONE} if no queue needs a record
      */
-    default void onStored(@Nullable QueueProxy tap, Message message, long position, int share) {}
+    default void onStored(@Nullable QueueProxy tap, Message message, long position, int portion) {}
 
     /** Writes what the observer has buffered. Called when the journal has capacity again, and when the host closes. */
     default void flush() {}

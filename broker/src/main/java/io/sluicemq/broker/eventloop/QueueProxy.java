@@ -51,18 +51,18 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
      * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.
      *
      * @param position the journal position, or {@link BrokerJournal#NONE}
-     * @param share the record bytes attributed to each journaled queue
+     * @param portion the record bytes attributed to each journaled queue
      * @param reserved whether capacity is reserved in the queue's account
      */
     public void enqueue(
-            LoopContext here, Message message, long position, int share, boolean reserved,
+            LoopContext here, Message message, long position, int portion, boolean reserved,
             @Nullable Completion completion, @Nullable Producer producer) {
         if (here == home) {
-            enqueueLocally(message, position, share, reserved, completion, producer);
+            enqueueLocally(message, position, portion, reserved, completion, producer);
         } else {
             here.crossLoop().onSent(home.loop(), message.memoryBytes());
             here.loop().send(
-                    home.loop(), new EnqueueTask(this, here, message, position, share, reserved, completion, producer));
+                    home.loop(), new EnqueueTask(this, here, message, position, portion, reserved, completion, producer));
         }
     }
 
@@ -77,16 +77,16 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     private void enqueueLocally(
-            Message message, long position, int share, boolean reserved, @Nullable Completion completion,
+            Message message, long position, int portion, boolean reserved, @Nullable Completion completion,
             @Nullable Producer producer) {
         long own = positionOf(message, position);
         BrokerError error = null;
         if (completion instanceof StreamCompletion link && link.isPromised()) {
-            queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
+            queue.enqueuePromised(List.of(new PromisedMessage(message, own, portion)), reserved);
         } else if (bypassesLengthLimit(completion)) {
-            queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, share)), reserved);
+            queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, portion)), reserved);
         } else {
-            error = queue.enqueue(message, own, share, reserved, producer);
+            error = queue.enqueue(message, own, portion, reserved, producer);
         }
         home.memory().holders().onEnqueued(queue);
         if (completion != null) {
@@ -113,10 +113,10 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     /** Like {@link #enqueue}, for a message for which the queue has {@linkplain Queue#promise promised} capacity. */
-    public void enqueuePromised(LoopContext here, Message message, long position, int share, boolean reserved) {
+    public void enqueuePromised(LoopContext here, Message message, long position, int portion, boolean reserved) {
         long own = positionOf(message, position);
         run(here.loop(), () -> {
-            queue.enqueuePromised(List.of(new PromisedMessage(message, own, share)), reserved);
+            queue.enqueuePromised(List.of(new PromisedMessage(message, own, portion)), reserved);
             home.memory().holders().onEnqueued(queue);
         });
     }
@@ -211,14 +211,14 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     private record EnqueueTask(
-            QueueProxy target, LoopContext source, Message message, long position, int share, boolean reserved,
+            QueueProxy target, LoopContext source, Message message, long position, int portion, boolean reserved,
             @Nullable Completion completion, @Nullable Producer producer)
             implements Runnable {
 
         @Override
         public void run() {
             target.home.crossLoop().onReceived(source.crossLoop(), message.memoryBytes());
-            target.enqueueLocally(message, position, share, reserved, completion, producer);
+            target.enqueueLocally(message, position, portion, reserved, completion, producer);
         }
     }
 }

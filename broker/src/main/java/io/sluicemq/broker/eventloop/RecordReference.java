@@ -8,10 +8,10 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** Adds a journal record to a {@linkplain PublishObserver#tapFor tap}, which never holds the message in memory. */
-public record RecordReference(Metadata metadata, long position, int recordShare) implements CommittedMessage {
-    public RecordReference(int headerBytes, int bodyBytes, long position, int recordShare) {
+public record RecordReference(Metadata metadata, long position, int recordPortion) implements CommittedMessage {
+    public RecordReference(int headerBytes, int bodyBytes, long position, int recordPortion) {
         this(new Metadata(headerBytes, bodyBytes, 0, Message.NO_TTL, 0, ConnectionIdentity.NO_CONNECTION), position,
-                recordShare);
+                recordPortion);
     }
 
     /** Returns the queues that a record names if the tap, which may be null, shares it. */
@@ -40,7 +40,7 @@ public record RecordReference(Metadata metadata, long position, int recordShare)
     }
 
     @Override
-    public int share(boolean journaledQueue) {
-        return recordShare;
+    public int portion(boolean journaledQueue) {
+        return recordPortion;
     }
 }

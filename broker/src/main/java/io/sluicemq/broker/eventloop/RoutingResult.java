@@ -170,10 +170,10 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     }
 
     /** Makes the targets share a message that no queue has received. An earlier call has covered the first {@code from}. */
-    public void share(Message message, int from, LoopMemoryTracker memory) {
+    public void fanOut(Message message, int from, LoopMemoryTracker memory) {
         BodyCharge.attach(message, size() - from);
         if (size() > Math.max(1, from)) {
-            message.share(new SharedMessageState(targets));
+            message.countReferences(new FanOutState(targets));
             memory.charge(from > 1 ? 0 : message.memoryBytes());
         }
     }

@@ -10,7 +10,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.eventloop.FanOutState;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -59,8 +59,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void recordRemoval(long position, int share, @Nullable Completion completion) {
-        context.journal().removed(queue.id(), position, share, completion);
+    public void recordRemoval(long position, int portion, @Nullable Completion completion) {
+        context.journal().removed(queue.id(), position, portion, completion);
         if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
             queueHost.deleteFromJournal(queue);
         }
@@ -71,11 +71,11 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void releaseRecord(long position, int share, @Nullable Completion completion) {
+    public void releaseRecord(long position, int portion, @Nullable Completion completion) {
         if (deletedFromFullJournal && completion == null) {
-            context.journal().releaseDeleted(position, share);
+            context.journal().releaseDeleted(position, portion);
         } else {
-            context.journal().releaseWhenDurable(position, share, completion);
+            context.journal().releaseWhenDurable(position, portion, completion);
         }
     }
 
@@ -98,7 +98,7 @@ final class QueueJournalAdapter implements QueueJournal {
     public void discard(List<IndexBlock> blocks, boolean queueDeleted) {
         if (!blocks.isEmpty()) {
             indexBlocks().discard(blocks, !queueDeleted || hasTombstone(),
-                    each -> discardRecord(each.location(), each.share(), queueDeleted));
+                    each -> discardRecord(each.location(), each.portion(), queueDeleted));
         }
     }
 
@@ -199,7 +199,7 @@ final class QueueJournalAdapter implements QueueJournal {
         if (retries && queue.disk().isLimited()) {
             return JOURNAL_FULL;
         }
-        long position = message.holders() instanceof SharedMessageState shared
+        long position = message.holders() instanceof FanOutState shared
                 ? shared.pageOut(message, queue.id(), retries, context.journal())
                 : context.journal().pageOut(message, queue.id(), retries);
         if (position < 0) {
@@ -210,8 +210,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void onStored(boolean persistent, long sizeBytes, long shareBytes) {
-        if (queue.disk().onStored(persistent, sizeBytes, shareBytes)) {
+    public void onStored(boolean persistent, long sizeBytes, long portionBytes) {
+        if (queue.disk().onStored(persistent, sizeBytes, portionBytes)) {
             context.disk().track(queue);
         }
     }
@@ -223,12 +223,12 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public int lastRecordBytes() {
-        return context.journal().lastShare();
+        return context.journal().lastPortion();
     }
 
     @Override
-    public void releaseTransient(long position, int share) {
-        context.journal().releasePaged(position, share);
+    public void releaseTransient(long position, int portion) {
+        context.journal().releasePaged(position, portion);
     }
 
     @Override
@@ -340,19 +340,19 @@ final class QueueJournalAdapter implements QueueJournal {
             }
             context.memory().release(message);
         } else {
-            discardRecord(messages.firstLocation(), messages.firstShare(), queueDeleted);
+            discardRecord(messages.firstLocation(), messages.firstPortion(), queueDeleted);
         }
         messages.removeFirst();
         return true;
     }
 
-    private void discardRecord(long location, int share, boolean queueDeleted) {
+    private void discardRecord(long location, int portion, boolean queueDeleted) {
         if (PagedIndex.isTransient(location)) {
-            releaseTransient(PagedIndex.position(location), share);
+            releaseTransient(PagedIndex.position(location), portion);
         } else if (queueDeleted) {
-            releaseRecord(location, share, null);
+            releaseRecord(location, portion, null);
         } else {
-            recordRemoval(location, share, null);
+            recordRemoval(location, portion, null);
         }
     }
 }

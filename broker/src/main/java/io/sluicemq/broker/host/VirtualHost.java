@@ -478,7 +478,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** The accounts that several queues share: those of the exchanges and topics, and that of the virtual host. */
-    public List<CapacityAccount> sharedAccounts() {
+    public List<CapacityAccount> aggregateAccounts() {
         return Stream.concat(multicastAccounts().stream(), Stream.ofNullable(account())).toList();
     }
 

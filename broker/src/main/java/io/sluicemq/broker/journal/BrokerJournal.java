@@ -124,7 +124,7 @@ public final class BrokerJournal implements JournalListener {
     // ---- messages
 
     /**
-     * Appends a message and sets its publish time. Each target queue retains {@link #lastShare} bytes of the record.
+     * Appends a message and sets its publish time. Each target queue retains {@link #lastPortion} bytes of the record.
      *
      * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
      */
@@ -187,7 +187,7 @@ public final class BrokerJournal implements JournalListener {
         onCapacity();
     }
 
-    /** Pages out a message without waiting for a turn. Each of the queues releases its own {@link #lastShare}. */
+    /** Pages out a message without waiting for a turn. Each of the queues releases its own {@link #lastPortion}. */
     public long pageOut(Message message, long[] queueIds) {
         byte[] encodedNames = names(message);
         int length = MessageRecord.length(message, encodedNames, queueIds.length);
@@ -200,20 +200,20 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Pages out a message for one of these queues. The others may join with {@link #tryRetainPaged}. */
-    public long pageOutShared(Message message, long[] queueIds, boolean retries) {
+    public long pageOutForAll(Message message, long[] queueIds, boolean retries) {
         long position = retries ? pageOutInTurn(message, queueIds) : pageOut(message, queueIds);
         if (position >= 0) {
             long others = queueIds.length - 1L;
-            journal.release(position, lastShare() * others, others);
+            journal.release(position, lastPortion() * others, others);
         }
         return position;
     }
 
-    /** Retains {@link #lastShare} bytes of a shared record; returns false if the record may have been deleted. */
+    /** Retains {@link #lastPortion} bytes of a shared record; returns false if the record may have been deleted. */
     public boolean tryRetainPaged(long position, int payloadBytes, int queues) {
         lastLength = payloadBytes;
         lastQueues = queues;
-        return journal.tryRetain(position, lastShare());
+        return journal.tryRetain(position, lastPortion());
     }
 
     /** Reports that segments whose records were never retained may now be reclaimed. */
@@ -227,8 +227,8 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Releases a paged-out or uncommitted record immediately, which is safe because recovery ignores it. */
-    public void releasePaged(long position, int share) {
-        if (journal.release(position, share, 1)) {
+    public void releasePaged(long position, int portion) {
+        if (journal.release(position, portion, 1)) {
             listener.onSegmentEmptied();
         }
     }
@@ -269,7 +269,7 @@ public final class BrokerJournal implements JournalListener {
         }
         lastLength = length;
         lastQueues = queues;
-        journal.retain(position, (long) lastShare() * queues, queues);
+        journal.retain(position, (long) lastPortion() * queues, queues);
         if (message.chunks() instanceof JournalBody body) {
             journal.chunks().link(position, body.sequence(), queues);
         }
@@ -359,13 +359,13 @@ public final class BrokerJournal implements JournalListener {
         return lastLength;
     }
 
-    /** The per-queue {@link #share} of the last message record written. */
-    public int lastShare() {
-        return share(lastLength, lastQueues);
+    /** The per-queue {@link #portion} of the last message record written. */
+    public int lastPortion() {
+        return portion(lastLength, lastQueues);
     }
 
     /** The bytes of a record that each of its queues retains. */
-    public static int share(int payloadBytes, int queues) {
+    public static int portion(int payloadBytes, int queues) {
         return payloadBytes / queues;
     }
 
@@ -509,9 +509,9 @@ public final class BrokerJournal implements JournalListener {
     // ---- queue updates
 
     /** Records a removal. Once it is durable, releases the message and signals {@code completion}, if not null. */
-    public void removed(long queueId, long position, int share, @Nullable Completion completion) {
+    public void removed(long queueId, long position, int portion, @Nullable Completion completion) {
         updates.removed(queueId, position);
-        removed.add(position, share);
+        removed.add(position, portion);
         if (completion != null) {
             removed.completions.add(completion);
         }
@@ -538,19 +538,19 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Like {@code removed}, for a removal already recorded by a commit or a queue deletion. */
-    public void releaseWhenDurable(long position, int share, @Nullable Completion completion) {
+    public void releaseWhenDurable(long position, int portion, @Nullable Completion completion) {
         if (alreadyRemoved.isEmpty()) {
             scheduleFlush();
         }
-        alreadyRemoved.add(position, share);
+        alreadyRemoved.add(position, portion);
         if (completion != null) {
             alreadyRemoved.completions.add(completion);
         }
     }
 
     /** Releases a record of a queue for which {@link #tryAppendDeletion} has succeeded, once that is durable. */
-    public void releaseDeleted(long position, int share) {
-        ofDeletedQueues.add(position, share);
+    public void releaseDeleted(long position, int portion) {
+        ofDeletedQueues.add(position, portion);
         scheduleFlush();
     }
 
@@ -628,7 +628,7 @@ public final class BrokerJournal implements JournalListener {
         private static final int MAX_REUSED_CAPACITY = 1024;
 
         private long[] positions = new long[16];
-        private int[] shares = new int[16];
+        private int[] portions = new int[16];
         private int size;
         private final List<Completion> completions = new ArrayList<>(0);
 
@@ -636,20 +636,20 @@ public final class BrokerJournal implements JournalListener {
             return size == 0;
         }
 
-        void add(long position, int share) {
+        void add(long position, int portion) {
             if (size == positions.length) {
                 positions = java.util.Arrays.copyOf(positions, size * 2);
-                shares = java.util.Arrays.copyOf(shares, size * 2);
+                portions = java.util.Arrays.copyOf(portions, size * 2);
             }
             positions[size] = position;
-            shares[size++] = share;
+            portions[size++] = portion;
         }
 
         @Override
         public void run() {
             boolean emptied = false;
             for (int i = 0; i < size; i++) {
-                emptied |= journal.release(positions[i], shares[i], 1);
+                emptied |= journal.release(positions[i], portions[i], 1);
             }
             size = 0;
             if (emptied) {
@@ -665,13 +665,13 @@ public final class BrokerJournal implements JournalListener {
         }
     }
 
-    /** Transfers a queue's share of a record to the copy made by compaction. */
-    public void moved(long from, long to, int share) {
-        journal.retain(to, share, 1);
+    /** Transfers a queue's portion of a record to the copy made by compaction. */
+    public void moved(long from, long to, int portion) {
+        journal.retain(to, portion, 1);
         if (journal.chunks().linkedTo(from) instanceof ChunkSequence sequence) {
             journal.chunks().link(to, sequence, 1);
         }
-        if (journal.release(from, share, 1)) {
+        if (journal.release(from, portion, 1)) {
             listener.onSegmentEmptied();
         }
     }

@@ -16,7 +16,7 @@ import java.util.List;
  *                     [direct replies (varint)]
  *  kind 2   held:     queue id (i64) count (varint) send* count (varint) acknowledged position (i64)*
  *  kind 3   resolved: queue id (i64) committed (u8) timeMillis (i64)
- *  send     = position (i64) share, header bytes, body bytes, priority (i32 each) ttlMillis notBeforeMillis (i64 each)
+ *  send     = position (i64) portion, header bytes, body bytes, priority (i32 each) ttlMillis notBeforeMillis (i64 each)
  * </pre>
  */
 public sealed interface XaRecord {
@@ -67,7 +67,7 @@ public sealed interface XaRecord {
 
     /** A message in a body record that a queue receives if the branch commits. */
     record Send(
-            long position, int share, int headerBytes, int bodyBytes, int priority, long ttlMillis,
+            long position, int portion, int headerBytes, int bodyBytes, int priority, long ttlMillis,
             long notBeforeMillis) {}
 
     /** Adds to the messages that a queue holds for a branch. */
@@ -78,7 +78,7 @@ public sealed interface XaRecord {
             ByteBuffer out = begin(2, branch, 18 + 40 * sends.size() + 8 * acknowledged.size()).putLong(queueId);
             NumberCodec.putVarint(out, sends.size());
             for (Send send : sends) {
-                out.putLong(send.position).putInt(send.share).putInt(send.headerBytes).putInt(send.bodyBytes);
+                out.putLong(send.position).putInt(send.portion).putInt(send.headerBytes).putInt(send.bodyBytes);
                 out.putInt(send.priority).putLong(send.ttlMillis).putLong(send.notBeforeMillis);
             }
             NumberCodec.putVarint(out, acknowledged.size());

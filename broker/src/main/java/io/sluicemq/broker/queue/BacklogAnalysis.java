@@ -252,7 +252,7 @@ public final class BacklogAnalysis {
         if (prefetch.getMin() > 0 && prefetch.getMax() <= MAX_SMALL_PREFETCH
                 && prefetch.getSum() <= outRate() * MAX_ROUND_TRIP_SECONDS
                 && consumers.stream().allMatch(each -> each.isWindowOpen()
-                        && (each.spec().sharedCredit() || !hasCredit(each)))) {
+                        && (each.spec().pooledCredit() || !hasCredit(each)))) {
             return finding(BacklogCause.SMALL_PREFETCH, String.format(Locale.ROOT,
                     "each consumer takes at most %s at a time, and the broker then waits %.1f ms for it",
                     CountFormat.format(prefetch.getMax(), "message"), 1000 * prefetch.getSum() / outRate()), consumers);

@@ -27,8 +27,8 @@ public class OrdinaryStore implements QueueStore {
     }
 
     @Override
-    public boolean add(Message message, long position, int share) {
-        queue.enqueueHandler().appendOrSchedule(message, position, share);
+    public boolean add(Message message, long position, int portion) {
+        queue.enqueueHandler().appendOrSchedule(message, position, portion);
         return true;
     }
 
@@ -38,8 +38,8 @@ public class OrdinaryStore implements QueueStore {
     }
 
     @Override
-    public void append(Message message, long position, int share, long expiresAtMillis) {
-        queue.enqueueHandler().append(message, position, share, expiresAtMillis, false);
+    public void append(Message message, long position, int portion, long expiresAtMillis) {
+        queue.enqueueHandler().append(message, position, portion, expiresAtMillis, false);
     }
 
     @Override

@@ -114,7 +114,7 @@ public final class PreparedMessages {
         queue.overflow().withdraw(Collections.unmodifiableList(hold.sends));
         for (PreparedSend send : hold.sends) {
             queue.observers().onDiscarded(send.historyId(), "the transaction was rolled back");
-            queue.dequeue().removeFromJournal(send.location(), send.share(), true, null);
+            queue.dequeue().removeFromJournal(send.location(), send.portion(), true, null);
             if (hold.recovered) {
                 queue.dequeue().releaseAccounts(send.metadata().sizeBytes(), send.charge());
             }
@@ -169,7 +169,7 @@ public final class PreparedMessages {
             long from = PagedIndex.position(send.location());
             long to = relocation.applyAsLong(from);
             if (to >= 0) {
-                moved.onMoved(from, to, send.share());
+                moved.onMoved(from, to, send.portion());
                 send.relocateBy(to - from);
             }
         });

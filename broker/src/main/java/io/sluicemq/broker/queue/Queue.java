@@ -357,19 +357,19 @@ public final class Queue {
      * Adds a message.
      *
      * @param position its journal position; negative if it has none
-     * @param share the bytes of its record that this queue accounts for
+     * @param portion the bytes of its record that this queue accounts for
      * @param reserved whether capacity was reserved in the queue's account
      * @param producer the producer to throttle if consumers lag; may be null
      * @return the reason for rejection, otherwise null (also if the queue was deleted)
      */
-    public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
+    public @Nullable BrokerError enqueue(Message message, long position, int portion, boolean reserved,
             @Nullable Producer producer) {
         assert parts.loop().isCurrent();
         if (position >= 0 || message.chunks() != null) {
-            long unsharedChunkBytes = message.chunks() != null && message.holders() == null ? message.bodyBytes() : 0;
-            journal().onStored(position >= 0, message.sizeBytes(), share + unsharedChunkBytes);
+            long ownChunkBytes = message.chunks() != null && message.holders() == null ? message.bodyBytes() : 0;
+            journal().onStored(position >= 0, message.sizeBytes(), portion + ownChunkBytes);
         }
-        BrokerError rejection = parts.enqueueHandler().enqueue(message, position, share, reserved, producer);
+        BrokerError rejection = parts.enqueueHandler().enqueue(message, position, portion, reserved, producer);
         return rejection != null ? rejection : parts.expiryTimer().refusal();
     }
 
@@ -474,7 +474,7 @@ public final class Queue {
             long location = each.location(parts.durable());
             if (location >= 0 || (each.message() instanceof Message message && message.chunks() != null)) {
                 journal().onStored(location >= 0 && !PagedIndex.isTransient(location), each.metadata().sizeBytes(),
-                        location >= 0 ? each.share(parts.durable()) : 0);
+                        location >= 0 ? each.portion(parts.durable()) : 0);
             }
         }
         parts.enqueueHandler().enqueuePromised(messages, reserved);

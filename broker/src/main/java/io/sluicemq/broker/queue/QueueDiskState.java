@@ -13,7 +13,7 @@ public final class QueueDiskState {
     private final SnapshotRef<Integer> flags = new SnapshotRef<>(0);
     /** The size of the recently stored messages, and the part of their records that this queue accounts for. */
     private long recentBytes;
-    private long recentShareBytes;
+    private long recentPortionBytes;
 
     private boolean has(int flag) {
         return (flags.get() & flag) != 0;
@@ -31,19 +31,19 @@ public final class QueueDiskState {
      * Records that a persistent message is in the journal, or that a transient one is there or needs to be. Returns
      * whether it is the first of its kind since {@link #onEmpty}.
      */
-    public boolean onStored(boolean persistent, long sizeBytes, long shareBytes) {
+    public boolean onStored(boolean persistent, long sizeBytes, long portionBytes) {
         recentBytes += sizeBytes;
-        recentShareBytes += shareBytes;
+        recentPortionBytes += portionBytes;
         return set(persistent ? PERSISTENT : TRANSIENT, true);
     }
 
     /** Estimates this queue's part of its stored bytes if each record is divided among its queues. Call on its loop. */
-    public long sampleShareBytes(long storedBytes) {
+    public long samplePortionBytes(long storedBytes) {
         if (recentBytes > storedBytes) {
-            recentShareBytes = (long) ((double) recentShareBytes / recentBytes * storedBytes);
+            recentPortionBytes = (long) ((double) recentPortionBytes / recentBytes * storedBytes);
             recentBytes = storedBytes;
         }
-        return Math.min(storedBytes, recentShareBytes);
+        return Math.min(storedBytes, recentPortionBytes);
     }
 
     /** Returns whether {@link #blocks} has changed. */

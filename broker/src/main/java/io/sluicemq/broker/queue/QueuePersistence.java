@@ -89,7 +89,7 @@ public final class QueuePersistence {
         queue.services().counters().add(Counter.INDEX_BLOCKS, messages.retainedBlocks());
         queue.services().counters().add(Counter.DELAYED_MESSAGES, queue.scheduled().size());
         queue.counters().add(Counter.READY_MESSAGES, queue.ready().size());
-        queue.journal().onStored(true, queue.account().usedBytes(), messages.shareBytes());
+        queue.journal().onStored(true, queue.account().usedBytes(), messages.portionBytes());
         queue.rates().countRecovered((long) queue.ready().size() + queue.scheduled().size());
         if (!messages.holds().byBranch().isEmpty()) {
             queue.facade().prepared().restore(messages.holds());
@@ -181,14 +181,14 @@ public final class QueuePersistence {
     /** Updates positions after compaction; {@code relocation} returns a negative value for an unmoved record. */
     public void move(long lowest, long highest, LongUnaryOperator relocation, PagedIndex.RelocationListener moved) {
         queue.loop().assertCurrent();
-        queue.journaled().move(lowest, highest, relocation, (from, to, share) -> {
+        queue.journaled().move(lowest, highest, relocation, (from, to, portion) -> {
             queue.pager().onMoved(from, to);
             queue.undeliverable().onMoved(from, to);
-            moved.onMoved(from, to, share);
+            moved.onMoved(from, to, portion);
         });
-        queue.scheduled().move(lowest, highest, relocation, (from, to, share) -> {
+        queue.scheduled().move(lowest, highest, relocation, (from, to, portion) -> {
             queue.pager().onMoved(from, to); // it has the recovered charges of the messages in index blocks
-            moved.onMoved(from, to, share);
+            moved.onMoved(from, to, portion);
         });
         if (queue.prepared() != null) {
             queue.prepared().move(relocation, moved);

@@ -212,12 +212,12 @@ public final class JournalReplayer implements JournalReplayVisitor {
             updates.removed(sequence.streamId(), sequence.number());
         }
         int count = MessageRecord.queueCount(payload);
-        int share = BrokerJournal.share(payload.remaining(), count);
+        int portion = BrokerJournal.portion(payload.remaining(), count);
         int headerBytes = MessageRecord.headerBytes(payload);
         for (int i = 0; i < count; i++) {
             if (queues.get(MessageRecord.queueId(payload, i)) instanceof RecoveredQueue queue) {
                 queue.messages().onPublished(
-                        position, share, headerBytes, MessageRecord.bodyBytes(payload),
+                        position, portion, headerBytes, MessageRecord.bodyBytes(payload),
                         MessageRecord.priority(payload), MessageRecord.publishedMillis(payload),
                         MessageRecord.ttlMillis(payload), MessageRecord.notBeforeMillis(payload));
             }
@@ -237,13 +237,13 @@ public final class JournalReplayer implements JournalReplayVisitor {
         @Override
         public void published(CommitRecord.Publish publish) {
             duplicateIds.restore(publish.duplicateId());
-            int share = BrokerJournal.share(publish.payloadBytes(), publish.queueIds().length);
+            int portion = BrokerJournal.portion(publish.payloadBytes(), publish.queueIds().length);
             // 0 if the body precedes the checkpoint and the commit follows it.
             int headerBytes = (int) Math.max(0, bodyHeaders.remove(publish.position()));
             for (long id : publish.queueIds()) {
                 if (queues.get(id) instanceof RecoveredQueue queue) {
                     queue.messages().onPublished(
-                            publish.position(), share, headerBytes, publish.bodyBytes(), publish.priority(),
+                            publish.position(), portion, headerBytes, publish.bodyBytes(), publish.priority(),
                             publish.publishedMillis(), publish.ttlMillis(), publish.notBeforeMillis());
                     if (publish.position() < checkpoint) {
                         queue.messages().markPossibleDuplicate(publish.position());

@@ -296,7 +296,7 @@ final class PublishHandler {
     /** Journals a message if it is durable, then enqueues it. */
     private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
         observer.onDropped(publish.message().historyId(), publish.routed(), publish.route().targets());
-        publish.route().share(publish.message(), 0, context.memory());
+        publish.route().fanOut(publish.message(), 0, context.memory());
         if (ordered != null) {
             ordered.add(new OrderedPublish(publish, reserved));
         } else if (publish.completion() instanceof FirstPublish first && first.needsPromises()) {
@@ -329,7 +329,7 @@ final class PublishHandler {
             if (position == BrokerJournal.NONE) {
                 awaitJournal(publish, reserved);
             } else {
-                enqueue(publish, tap, reserved, position, context.journal().lastShare());
+                enqueue(publish, tap, reserved, position, context.journal().lastPortion());
             }
         }
     }
@@ -358,10 +358,10 @@ final class PublishHandler {
                 context.journalBackpressure().stillFull();
                 return;
             }
-            int share = publish.isJournaled() ? context.journal().lastShare() : 0;
+            int portion = publish.isJournaled() ? context.journal().lastPortion() : 0;
             releaseInput(publish.message());
-            current.route().share(publish.message(), publish.route().size(), context.memory());
-            enqueue(current, tap, reserved, position, share);
+            current.route().fanOut(publish.message(), publish.route().size(), context.memory());
+            enqueue(current, tap, reserved, position, portion);
             publish.endStep(context.loop());
         }, publish.route().queues(), session, publish.isJournaled());
     }
@@ -378,7 +378,7 @@ final class PublishHandler {
 
     /** @param tap the result of {@link PublishObserver#tapFor} */
     private void enqueue(RoutedPublish publish, @Nullable QueueProxy tap, boolean @Nullable [] reserved,
-            long position, int share) {
+            long position, int portion) {
         Message message = publish.message();
         RoutingResult route = publish.route();
         Completion completion = publish.completion();
@@ -389,12 +389,12 @@ final class PublishHandler {
             // Set the timestamp only now, so that time spent blocked does not count against consumers.
             message.published(context.loop().currentTimeMillis());
         }
-        observer.onStored(tap, message, position, share);
+        observer.onStored(tap, message, position, portion);
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
             publish.beginStep();
             boolean isReserved = reserved != null && i < reserved.length && reserved[i];
-            targets[i].enqueue(context, message, position, share, isReserved, completion, publish.producer());
+            targets[i].enqueue(context, message, position, portion, isReserved, completion, publish.producer());
         }
     }
 

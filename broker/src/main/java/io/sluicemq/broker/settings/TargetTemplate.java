@@ -10,7 +10,7 @@ record TargetTemplate(String prefix, String suffix) {
     static final String PLACEHOLDER = "{name}";
 
     /** Stands for temporary destinations, which would each leave a queue behind, and for names that are too long. */
-    private static final String SHARED = "_";
+    private static final String FALLBACK = "_";
 
     /** Returns null if the target has no placeholder. */
     static @Nullable TargetTemplate of(String target) {
@@ -26,7 +26,7 @@ record TargetTemplate(String prefix, String suffix) {
         // Some clients cannot name a queue that looks like a wildcard.
         String name = target.replace(PLACEHOLDER, address.replace('*', '_').replace('#', '_'));
         boolean temporary = address.startsWith("amq.") || address.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX);
-        return temporary || !PublishDestination.fits(name) ? target.replace(PLACEHOLDER, SHARED) : name;
+        return temporary || !PublishDestination.fits(name) ? target.replace(PLACEHOLDER, FALLBACK) : name;
     }
 
     boolean matches(String queue) {

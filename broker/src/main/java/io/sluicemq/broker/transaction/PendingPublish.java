@@ -13,7 +13,7 @@ import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.eventloop.FanOutState;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RouteProbe;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An uncommitted message and its journal records: a body record for the queues in which it survives a restart and, once
- * it is paged out, a paged record for the others. Each target has a share of one record, which it takes over at commit.
+ * it is paged out, a paged record for the others. Each target has a portion of one record, which it takes over at commit.
  */
 final class PendingPublish implements CommittedMessage {
 
@@ -59,9 +59,9 @@ final class PendingPublish implements CommittedMessage {
     private @Nullable MessageCapacityCharge charge;
     private long bodyPosition = BrokerJournal.NONE;
     private int bodyRecordBytes;
-    private int bodyShare;
+    private int bodyPortion;
     private long pagedLocation = PagedIndex.IN_MEMORY;
-    private int pagedShare;
+    private int pagedPortion;
 
     PendingPublish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange) {
         this.duplicateId = message.duplicateId() instanceof DuplicateId id && !id.isSequence() ? id : null;
@@ -117,11 +117,11 @@ final class PendingPublish implements CommittedMessage {
         }
     }
 
-    /** Adds the body record to the batch of its tap, which takes over its share. */
+    /** Adds the body record to the batch of its tap, which takes over its portion. */
     void addToTap(Map<QueueProxy, List<CommittedMessage>> batches) {
         if (tap != null) {
             batches.computeIfAbsent(tap, _ -> new ArrayList<>())
-                    .add(new RecordReference(metadata.headerBytes(), metadata.bodyBytes(), bodyPosition, bodyShare));
+                    .add(new RecordReference(metadata.headerBytes(), metadata.bodyBytes(), bodyPosition, bodyPortion));
         }
     }
 
@@ -170,8 +170,8 @@ final class PendingPublish implements CommittedMessage {
     }
 
     @Override
-    public int share(boolean journaledQueue) {
-        return durable && journaledQueue ? bodyShare : pagedShare;
+    public int portion(boolean journaledQueue) {
+        return durable && journaledQueue ? bodyPortion : pagedPortion;
     }
 
     int sizeBytes() {
@@ -215,7 +215,7 @@ final class PendingPublish implements CommittedMessage {
             if (bodyPosition == BrokerJournal.NONE) {
                 return false;
             }
-            bodyShare = journal.lastShare();
+            bodyPortion = journal.lastPortion();
             bodyRecordBytes = journal.lastLength();
         }
         return true;
@@ -234,7 +234,7 @@ final class PendingPublish implements CommittedMessage {
                 return false;
             }
             pagedLocation = position + PagedIndex.TRANSIENT;
-            pagedShare = journal.lastShare();
+            pagedPortion = journal.lastPortion();
         }
         message = null;
         return true;
@@ -258,7 +258,7 @@ final class PendingPublish implements CommittedMessage {
                 message.published(here.loop().currentTimeMillis());
             }
             if (route.size() > 1) {
-                message.share(new SharedMessageState(route.targets()));
+                message.countReferences(new FanOutState(route.targets()));
                 here.memory().charge(memoryBytes);
             }
         }
@@ -278,9 +278,9 @@ final class PendingPublish implements CommittedMessage {
         return exchange != null && exchange.accountOf(target.queue()) == account;
     }
 
-    /** Removes targets and releases their shares of the records. */
+    /** Removes targets and releases their portions of the records. */
     void removeTargets(Predicate<QueueProxy> removed, LoopContext here) {
-        Arrays.stream(route.targets()).filter(removed).forEach(target -> releaseShare(target, here));
+        Arrays.stream(route.targets()).filter(removed).forEach(target -> releasePortion(target, here));
         route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
         releaseUnusedTap(here);
     }
@@ -288,7 +288,7 @@ final class PendingPublish implements CommittedMessage {
     /** Removes all targets and releases the records. */
     void discard(LoopContext here) {
         for (QueueProxy target : route.targets()) {
-            releaseShare(target, here);
+            releasePortion(target, here);
         }
         route = RoutingResult.EMPTY;
         releaseUnusedTap(here);
@@ -296,15 +296,15 @@ final class PendingPublish implements CommittedMessage {
 
     private void releaseUnusedTap(LoopContext here) {
         if (tap != null && !isJournaled()) {
-            releaseShare(tap, here);
+            releasePortion(tap, here);
             tap = null;
         }
     }
 
-    private void releaseShare(QueueProxy target, LoopContext here) {
+    private void releasePortion(QueueProxy target, LoopContext here) {
         boolean journaled = target.queue().isJournaled();
         if (location(journaled) >= 0) {
-            here.journal().releasePaged(PagedIndex.position(location(journaled)), share(journaled));
+            here.journal().releasePaged(PagedIndex.position(location(journaled)), portion(journaled));
         }
     }
 }

@@ -65,7 +65,7 @@ final class TransactionBuffer {
     private long memoryBytes;
     private long largeMemoryBytes;
     /** This transaction's part of {@link Resource#TRANSACTION_MEMORY}. */
-    private long sharedBytes;
+    private long chargedToShare;
     /** The size of its paged-out messages and chunked bodies. */
     private long pagedBytes;
     private int nextToPage;
@@ -282,9 +282,9 @@ final class TransactionBuffer {
         // As outside a transaction, one message may exceed the memory budget.
         long unpageable = memoryBytes <= EXEMPT_BYTES ? 0 : memoryBytes - (canPage() ? pageableBytes : largestBytes);
         if (unpageable <= EXEMPT_BYTES) {
-            setSharedBytes(0);
-        } else if (share().tryAcquire(unpageable - sharedBytes)) {
-            sharedBytes = unpageable;
+            setChargedToShare(0);
+        } else if (share().tryAcquire(unpageable - chargedToShare)) {
+            chargedToShare = unpageable;
         } else if (unpageable > share().maxLimit()) {
             fail("bytes of memory in open transactions", "limits.message-memory", share().maxLimit());
         } else {
@@ -432,7 +432,7 @@ final class TransactionBuffer {
         publishes = List.of();
         batches = Map.of();
         addPagedBytes(-pagedBytes);
-        setSharedBytes(0);
+        setChargedToShare(0);
         adjustMemory(-memoryBytes, -largeMemoryBytes);
     }
 
@@ -440,10 +440,10 @@ final class TransactionBuffer {
         return session.share(Resource.TRANSACTION_MEMORY);
     }
 
-    private void setSharedBytes(long bytes) {
-        if (bytes != sharedBytes) {
-            share().acquire(bytes - sharedBytes);
-            sharedBytes = bytes;
+    private void setChargedToShare(long bytes) {
+        if (bytes != chargedToShare) {
+            share().acquire(bytes - chargedToShare);
+            chargedToShare = bytes;
         }
     }
 

@@ -315,7 +315,7 @@ class ConsumerFilterTest {
             };
             consumers.add(taker.subscribes(
                     new ConsumerSpec(
-                            "q", "tag", false, false, false, 0, CreditMode.SHARED, 0, false, new Every(5, 0), Map.of()),
+                            "q", "tag", false, false, false, 0, CreditMode.POOLED, 0, false, new Every(5, 0), Map.of()),
                     consumer));
         }
         assertThat(consumers).allMatch(consumer -> consumer.creditReturned == consumer.creditWanted);

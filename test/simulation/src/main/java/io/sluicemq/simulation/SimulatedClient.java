@@ -507,7 +507,7 @@ final class SimulatedClient implements SessionListener {
             client.consumers().subscribe(
                     new ConsumerSpec(
                             queue.name, "tag", settles, false, false, prefetch,
-                            receiver.limited ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE,
+                            receiver.limited ? CreditMode.LIMIT : shared ? CreditMode.POOLED : CreditMode.NONE,
                             priority,
                             receiver.browses, receiver.filter, Map.of()),
                     receiver,

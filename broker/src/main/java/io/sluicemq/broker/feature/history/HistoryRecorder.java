@@ -260,13 +260,13 @@ final class HistoryRecorder implements PublishObserver {
     }
 
     @Override
-    public void onStored(@Nullable QueueProxy stream, Message message, long position, int share) {
+    public void onStored(@Nullable QueueProxy stream, Message message, long position, int portion) {
         if (stream == null) {
             if (message.historyId() instanceof HistoryId id && id.hop() == 0) {
                 onNotStored(id);
             }
         } else if (position != BrokerJournal.NONE) {
-            add(stream, message, position, share);
+            add(stream, message, position, portion);
         } else if (context.journal().isBacklogged() || !context.journal().fits(message, 1)
                 || !tryWrite(stream, message.withBodyOf(message).duplicateId(null))) {
             // A transient producer does not wait for the disk, so its records must not delay the confirms of others.
@@ -282,14 +282,14 @@ final class HistoryRecorder implements PublishObserver {
     private boolean tryWrite(QueueProxy stream, Message message) {
         long position = context.journal().append(message, new long[] {stream.queue().id()});
         if (position != BrokerJournal.NONE) {
-            add(stream, message, position, context.journal().lastShare());
+            add(stream, message, position, context.journal().lastPortion());
         }
         return position != BrokerJournal.NONE;
     }
 
-    private void add(QueueProxy stream, Message message, long position, int share) {
+    private void add(QueueProxy stream, Message message, long position, int portion) {
         List<CommittedMessage> reference =
-                List.of(new RecordReference(message.headerBytes(), message.bodyBytes(), position, share));
+                List.of(new RecordReference(message.headerBytes(), message.bodyBytes(), position, portion));
         context.crossLoop().onSent(stream.home().loop(), 0);
         stream.run(context.loop(), () -> {
             stream.home().crossLoop().onReceived(context.crossLoop(), 0);

@@ -269,8 +269,8 @@ public final class HostImport implements VirtualHostStore.Import {
 
     private CompletableFuture<Void> install(UUID hostSecret) {
         try {
-            state.retainLive((position, share) -> {
-                journal.retain(position, share, 1);
+            state.retainLive((position, portion) -> {
+                journal.retain(position, portion, 1);
                 if (bodiesByPosition.get(position) instanceof ChunkSequence body) {
                     journal.chunks().link(position, body, 1);
                 }

@@ -213,7 +213,7 @@ final class HostSnapshot {
         private void addContents(BlockContents contents, RecoveredMessages.RecordRetainer out) {
             contents.blocks().reversed().forEach(unread::addFirst);
             unlisted -= contents.entries().size();
-            contents.entries().forEach(each -> out.retain(each.position(), each.share()));
+            contents.entries().forEach(each -> out.retain(each.position(), each.portion()));
         }
 
         private void step() throws MalformedRecordException {
@@ -224,9 +224,9 @@ final class HostSnapshot {
                     addContents(IndexSection.decode(section).contents(), this::addRecord);
                     return;
                 }
-                QueueSections.forEachRecord(section, (position, share) -> {
+                QueueSections.forEachRecord(section, (position, portion) -> {
                     unlisted--;
-                    addRecord(position, share);
+                    addRecord(position, portion);
                 });
                 return;
             }
@@ -238,24 +238,24 @@ final class HostSnapshot {
                 current = CheckpointChunks.beginQueue(queue, HostSnapshot.this::addQueueChunk);
                 if (current != null && queue.hasPrepared()) {
                     queue.prepared()
-                            .snapshot(held -> held.sends().forEach(send -> addRecord(send.position(), send.share())));
+                            .snapshot(held -> held.sends().forEach(send -> addRecord(send.position(), send.portion())));
                 }
             } else {
                 done.complete(null);
             }
         }
 
-        private void addRecord(long position, int share) {
-            countRecord(position, share);
+        private void addRecord(long position, int portion) {
+            countRecord(position, portion);
             unstoredEntries++;
             if (keepsContents) {
                 cursor.records().add(position, 0);
             }
         }
 
-        private void countRecord(long position, int share) {
+        private void countRecord(long position, int portion) {
             messages++;
-            bytes += share;
+            bytes += portion;
             if (context.journal().chunks().linkedTo(position) instanceof ChunkSequence body
                     && largeBodies.put(body.id(), body) == null) {
                 bytes += body.length();

@@ -13,7 +13,7 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.eventloop.FanOutState;
 import io.sluicemq.broker.queue.QueueParts;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
@@ -251,7 +251,7 @@ final class RetainedTopicIndex extends LastValueIndex implements RetainedTopics 
         sizes.publish(bytes == 0 ? sizes.get().remove(topic) : sizes.get().put(topic, expires ? -bytes : bytes));
         chargeMessage(topic, bytes);
         Stream<String> queues =
-                message.holders() instanceof SharedMessageState all ? all.takeQueueNames() : Stream.empty();
+                message.holders() instanceof FanOutState all ? all.takeQueueNames() : Stream.empty();
         if (cursors.isEmpty()) {
             return false;
         }

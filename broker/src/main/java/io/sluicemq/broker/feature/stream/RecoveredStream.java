@@ -43,9 +43,9 @@ final class RecoveredStream extends RecoveredMessages {
     }
 
     @Override
-    protected void addReplayed(int level, long position, int share, int headerBytes, int bodyBytes, long publishedAt,
+    protected void addReplayed(int level, long position, int portion, int headerBytes, int bodyBytes, long publishedAt,
             long expiresAt) {
-        withoutOffset.putIfAbsent(position, new IndexEntry(0, position, share, headerBytes, bodyBytes, publishedAt));
+        withoutOffset.putIfAbsent(position, new IndexEntry(0, position, portion, headerBytes, bodyBytes, publishedAt));
     }
 
     /** Skips the entries that the checkpoint covers. */
@@ -56,7 +56,7 @@ final class RecoveredStream extends RecoveredMessages {
                 markPossibleDuplicate(each.position()); // it may be among the scheduled messages
             }
             if (each.sequence() >= open(0).nextSequence()) {
-                open(0).append(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                open(0).append(each.sequence(), each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
                         each.expiresAtMillis(), null);
             }
         }
@@ -74,7 +74,7 @@ final class RecoveredStream extends RecoveredMessages {
         long millis = open(0).latestMillis(blocks(0));
         for (IndexEntry each : withoutOffset.values()) {
             millis = Math.max(millis, each.expiresAtMillis());
-            open(0).append(each.position(), each.share(), each.headerBytes(), each.bodyBytes(), millis, null);
+            open(0).append(each.position(), each.portion(), each.headerBytes(), each.bodyBytes(), millis, null);
             markPossibleDuplicate(each.position());
         }
         withoutOffset.clear();

@@ -52,9 +52,9 @@ final class StreamMessages {
     void restore(RecoveredStream recovered) {
         readableEnd = recovered.recordedOffsetsEnd();
         latestMillis = index().latestMillis(recovered.blocks(0));
-        index().forEachNumbered((offset, position, share, headerBytes, bodyBytes, millis, _) -> {
+        index().forEachNumbered((offset, position, portion, headerBytes, bodyBytes, millis, _) -> {
             if (offset >= readableEnd) {
-                unrecorded.add(new IndexEntry(offset, position, share, headerBytes, bodyBytes, millis));
+                unrecorded.add(new IndexEntry(offset, position, portion, headerBytes, bodyBytes, millis));
             }
         });
     }
@@ -90,13 +90,13 @@ final class StreamMessages {
     }
 
     /** Appends a message that has a durable record and is counted in the queue's account. */
-    void append(long position, int share, int headerBytes, int bodyBytes) {
+    void append(long position, int portion, int headerBytes, int bodyBytes) {
         assert position >= 0 && !PagedIndex.isTransient(position) : "a stream message needs a durable record";
         long offset = queue.ready().takeSequence(0);
         latestMillis = Math.max(latestMillis, queue.clock().millis());
-        index().append(offset, position, share, headerBytes, bodyBytes, latestMillis, null);
+        index().append(offset, position, portion, headerBytes, bodyBytes, latestMillis, null);
         queue.ready().addPagedCount(1);
-        unrecorded.add(new IndexEntry(offset, position, share, headerBytes, bodyBytes, latestMillis));
+        unrecorded.add(new IndexEntry(offset, position, portion, headerBytes, bodyBytes, latestMillis));
         if (unrecorded.size() >= OFFSETS_PER_RECORD) {
             recordOffsets();
         }

@@ -51,16 +51,16 @@ final class StreamStore implements QueueStore {
 
     /** Every message needs a durable record, so the stream writes one if the producer has not. */
     @Override
-    public boolean add(Message message, long position, int share) {
+    public boolean add(Message message, long position, int portion) {
         if (position != QueueEntry.NOT_JOURNALED) {
-            parts.enqueue().appendOrSchedule(message, position, share);
+            parts.enqueue().appendOrSchedule(message, position, portion);
             return true;
         }
         long written = queue.journal().writeDurable(message);
         if (written < 0) {
             queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
             queue.account().recordRejected();
-            queue.dequeue().releaseRejected(message, position, share, true);
+            queue.dequeue().releaseRejected(message, position, portion, true);
         } else {
             parts.enqueue().appendOrSchedule(message, written, queue.journal().lastRecordBytes());
         }
@@ -75,8 +75,8 @@ final class StreamStore implements QueueStore {
     }
 
     @Override
-    public void append(Message message, long position, int share, long expiresAtMillis) {
-        messages.append(position, share, message.headerBytes(), message.bodyBytes());
+    public void append(Message message, long position, int portion, long expiresAtMillis) {
+        messages.append(position, portion, message.headerBytes(), message.bodyBytes());
         releaseTopicCharge(message.charge());
         queue.memory().releaseUnretained(message);
         parts.expiry().trackPaged();
@@ -85,7 +85,7 @@ final class StreamStore implements QueueStore {
 
     @Override
     public void appendPaged(ScheduledMessage entry) {
-        messages.append(entry.location(), entry.share(), entry.headerBytes(), entry.bodyBytes());
+        messages.append(entry.location(), entry.portion(), entry.headerBytes(), entry.bodyBytes());
         releaseTopicCharge(entry.charge());
     }
 

@@ -91,10 +91,10 @@ public final class DeadLetterPublisher {
             @Override
             public void deadLetter(
                     Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
-                    int share,
+                    int portion,
                     @Nullable Completion completion) {
                 message.retainBody(); // the source may be uncharged before the target has the message
-                send(new SourceMessage(queue, message, reason, rejection, position, share, completion, true));
+                send(new SourceMessage(queue, message, reason, rejection, position, portion, completion, true));
             }
 
             @Override
@@ -333,7 +333,7 @@ public final class DeadLetterPublisher {
             context.counters().add(Counter.DEAD_LETTERED, source.queue().kind() == QueueKind.DEFERRAL ? 0 : 1);
             reserved = takeReserved();
             RoutingResult route = RoutingResult.of(targets);
-            route.share(message(), 0, context.memory());
+            route.fanOut(message(), 0, context.memory());
             if (route.persistsAll()) {
                 message().makeDurable();
             }
@@ -351,7 +351,7 @@ public final class DeadLetterPublisher {
             Message message = message();
             RoutingResult route = admitted.plus(host.lateSubscribers(message, routed()));
             long position = BrokerJournal.NONE;
-            int share = 0;
+            int portion = 0;
             QueueProxy tap = host.observer(context.loop()).tapFor(message, route.size());
             if (route.isJournaled(message.durable())) {
                 position = context.journal().append(message,
@@ -359,18 +359,18 @@ public final class DeadLetterPublisher {
                 if (position == BrokerJournal.NONE) {
                     return false;
                 }
-                share = context.journal().lastShare();
+                portion = context.journal().lastPortion();
             } else {
                 message.published(context.loop().currentTimeMillis());
             }
-            host.observer(context.loop()).onStored(tap, message, position, share);
-            route.share(message, admitted.size(), context.memory());
+            host.observer(context.loop()).onStored(tap, message, position, portion);
+            route.fanOut(message, admitted.size(), context.memory());
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
                 if (promised != null && i < reserved.length) {
-                    target.enqueuePromised(context, message, position, share, reserved[i]);
+                    target.enqueuePromised(context, message, position, portion, reserved[i]);
                 } else {
-                    target.enqueue(context, message, position, share, i < reserved.length && reserved[i], null, null);
+                    target.enqueue(context, message, position, portion, i < reserved.length && reserved[i], null, null);
                 }
             }
             finish();
@@ -440,7 +440,7 @@ public final class DeadLetterPublisher {
         }
         if (source.position() != BrokerJournal.NONE) {
             long position = source.queue().persistence().completeDeadLetter(source.position());
-            source.queue().journal().recordRemoval(position, source.share(), source.completion());
+            source.queue().journal().recordRemoval(position, source.portion(), source.completion());
             return;
         }
         if (source.completion() != null) {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  */
 record SourceMessage(
         Queue queue, Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position,
-        int share,
+        int portion,
         @Nullable Completion completion, boolean charged) {
 
     /** Returns what makes the record of its copy remove it from its queue atomically; null if it has no record. */
@@ -30,10 +30,10 @@ record SourceMessage(
     }
 
     SourceMessage uncharged() {
-        return new SourceMessage(queue, message, reason, rejection, position, share, completion, false);
+        return new SourceMessage(queue, message, reason, rejection, position, portion, completion, false);
     }
 
     SourceMessage withoutCompletion() {
-        return new SourceMessage(queue, message, reason, rejection, position, share, null, charged);
+        return new SourceMessage(queue, message, reason, rejection, position, portion, null, charged);
     }
 }

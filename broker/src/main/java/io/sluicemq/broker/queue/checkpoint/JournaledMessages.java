@@ -52,7 +52,7 @@ public final class JournaledMessages {
     /** A removed message that stays in checkpoints until its dead-lettered copy is journaled. */
     static final class PendingDeadLetter {
         final int level;
-        final int share;
+        final int portion;
         final int headerBytes;
         final int bodyBytes;
         final long expiresAtMillis;
@@ -66,13 +66,13 @@ public final class JournaledMessages {
         long position;
 
         PendingDeadLetter(
-                int level, long position, boolean isTransient, int share, int headerBytes, int bodyBytes,
+                int level, long position, boolean isTransient, int portion, int headerBytes, int bodyBytes,
                 long expiresAtMillis, DeadLetterMark mark) {
             this.mark = mark;
             this.level = level;
             this.position = position;
             this.isTransient = isTransient;
-            this.share = share;
+            this.portion = portion;
             this.headerBytes = headerBytes;
             this.bodyBytes = bodyBytes;
             this.expiresAtMillis = expiresAtMillis;
@@ -180,11 +180,11 @@ public final class JournaledMessages {
 
     /** Keeps a message recoverable from this queue until {@link #completeDeadLetter} is called. */
     public void addDeadLetter(
-            DeadLetterMark mark, int level, long location, int share, int headerBytes, int bodyBytes,
+            DeadLetterMark mark, int level, long location, int portion, int headerBytes, int bodyBytes,
             long expiresAtMillis) {
         if (location != QueueEntry.NOT_JOURNALED) {
             long position = PagedIndex.position(location);
-            PendingDeadLetter added = new PendingDeadLetter(level, position, PagedIndex.isTransient(location), share,
+            PendingDeadLetter added = new PendingDeadLetter(level, position, PagedIndex.isTransient(location), portion,
                     headerBytes, bodyBytes, expiresAtMillis, mark);
             if (deadLetters.putIfAbsent(position, added) == null && !added.isTransient) {
                 durableDeadLetters++;
@@ -285,21 +285,21 @@ public final class JournaledMessages {
             long from = PagedIndex.position(entry.position());
             long to = relocation.applyAsLong(from);
             if (to >= 0) {
-                moved.onMoved(from, to, entry.share());
+                moved.onMoved(from, to, entry.portion());
                 entry.relocateBy(to - from);
             }
         });
         for (PendingDeadLetter each : deadLetters.values()) {
             long to = relocation.applyAsLong(each.position);
             if (to >= 0) {
-                moved.onMoved(each.position, to, each.share);
+                moved.onMoved(each.position, to, each.portion);
                 each.position = to;
             }
         }
         for (int level = 0; level < ready.levels(); level++) {
             if (ready.findPaged(level) != null) {
-                ready.paged(level).move(lowest, highest, relocation, (from, to, share) -> {
-                    moved.onMoved(from, to, share);
+                ready.paged(level).move(lowest, highest, relocation, (from, to, portion) -> {
+                    moved.onMoved(from, to, portion);
                     Integer paged = failedTransient.remove(from);
                     if (paged != null) {
                         failedTransient.put(to, paged);

@@ -41,11 +41,11 @@ public final class QueueSections {
         if (kind == QueueSnapshot.SCHEDULED) {
             for (int remaining = section.getInt(); remaining > 0; remaining--) {
                 ScheduledMessage entry = ScheduledMessage.decode(section.getShort(), section);
-                out.retain(entry.location(), entry.share());
+                out.retain(entry.location(), entry.portion());
             }
         } else if (kind == QueueSnapshot.ENTRIES) {
             section.getShort();
-            IndexBlockCodec.decode(section, (position, share, _, _, _, _) -> out.retain(position, share));
+            IndexBlockCodec.decode(section, (position, portion, _, _, _, _) -> out.retain(position, portion));
         }
     }
 
@@ -100,8 +100,8 @@ public final class QueueSections {
         int blockAt = copy.putShort(section.getShort()).position();
         IndexBlockCodec block = new IndexBlockCodec();
         block.begin(copy);
-        IndexBlockCodec.decode(section, (position, share, headerBytes, bodyBytes, expires, _) -> {
-            var entry = new PagedIndex.ResidentEntry(0, positions.require(position), share, headerBytes, bodyBytes,
+        IndexBlockCodec.decode(section, (position, portion, headerBytes, bodyBytes, expires, _) -> {
+            var entry = new PagedIndex.ResidentEntry(0, positions.require(position), portion, headerBytes, bodyBytes,
                     expires);
             while (!entry.addTo(block)) {
                 block.end();

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  *              0 failed deliveries marks a delivered message whose record has moved beyond "delivered up to"
  *  clock     = 40 (u8) queue id (i64) time (i64) offset from the wall clock (i64)    of the queue's {@link SteadyClock}
  *  entries   = 6 (u8) queue id (i64) level (u16) a block of {@link IndexBlockCodec}
- *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) share (i32) header bytes (i32)
+ *  scheduled = 7 (u8) queue id (i64) count (i32) count * { level (u16) position (i64) portion (i32) header bytes (i32)
  *              body bytes (i32) expires at (i64) not before (i64) }    on the queue's clock; unordered
  * </pre>
  *
@@ -116,7 +116,7 @@ public final class QueueSnapshot {
                 failed.put(each.position, each.mark.encode());
             }
             open(levels, each.level).residents.add(new ResidentEntry(
-                    BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
+                    BEFORE_ALL, each.position, each.portion, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
         }
         for (QueueEntry entry = journaled.unsettled().oldest(); entry != null; entry = entry.next()) {
             if (entry.isJournaled() && entry.isScheduled()) {
@@ -189,7 +189,7 @@ public final class QueueSnapshot {
     private static void add(
             PrioritySnapshot[] levels, int number, QueueEntry entry, long deliveredUpTo, Map<Long, Integer> failed) {
         open(levels, number).residents.add(new ResidentEntry(
-                entry.sequence(), entry.position(), entry.share(), entry.queuedMessage().headerBytes(),
+                entry.sequence(), entry.position(), entry.portion(), entry.queuedMessage().headerBytes(),
                 entry.queuedMessage().bodyBytes(),
                 entry.steadyExpiryMillis()));
         boolean delivered = entry.redelivered() || !entry.isReady();

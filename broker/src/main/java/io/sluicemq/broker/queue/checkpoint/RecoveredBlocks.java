@@ -103,7 +103,7 @@ public final class RecoveredBlocks {
     /** Returns whether the leaf is unaffected, so that its messages have been retained. */
     private boolean retainOrLoad(int level, IndexBlock leaf, Replay replay, JournalReplayVisitor.LiveRecords live) {
         boolean overlaps = replay.affects(leaf.minPosition(), leaf.maxPosition());
-        if (!overlaps && live.retainAll(leaf.minPosition(), leaf.maxPosition(), leaf.totals().shareBytes(),
+        if (!overlaps && live.retainAll(leaf.minPosition(), leaf.maxPosition(), leaf.totals().portionBytes(),
                 leaf.totals().entries())) {
             return true;
         }
@@ -112,7 +112,7 @@ public final class RecoveredBlocks {
             replay.onLoaded(level, entries);
             return false;
         }
-        entries.forEach(each -> live.retain(each.position(), each.share()));
+        entries.forEach(each -> live.retain(each.position(), each.portion()));
         return true;
     }
 

@@ -51,7 +51,7 @@ public class RecoveredMessages {
     /** Null unless the checkpoint refers to index blocks. */
     private @Nullable RecoveredBlocks blocks;
     private long nextArrivalOrder;
-    private long retainedShareBytes;
+    private long retainedPortionBytes;
     /** Positions that may be in both the checkpoint and the replay. */
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
@@ -79,7 +79,7 @@ public class RecoveredMessages {
 
     /** Adds a replayed message. {@code notBeforeMillis} is its delivery time in epoch milliseconds, or 0. */
     public void onPublished(
-            long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
+            long position, int portion, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
         lastClockMillis = publishedMillis + clockOffsetMillis;
         long dueAt = SteadyClock.shift(notBeforeMillis, clockOffsetMillis);
@@ -87,9 +87,9 @@ public class RecoveredMessages {
         int level = options.levelOf(priority);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(
-                    level, position, share, headerBytes, bodyBytes, expiresAt, dueAt, null, null));
+                    level, position, portion, headerBytes, bodyBytes, expiresAt, dueAt, null, null));
         } else {
-            addReplayed(level, position, share, headerBytes, bodyBytes, lastClockMillis, expiresAt);
+            addReplayed(level, position, portion, headerBytes, bodyBytes, lastClockMillis, expiresAt);
         }
     }
 
@@ -104,9 +104,9 @@ public class RecoveredMessages {
     }
 
     /** Adds a replayed message that is not scheduled. */
-    protected void addReplayed(int level, long position, int share, int headerBytes, int bodyBytes, long publishedAt,
+    protected void addReplayed(int level, long position, int portion, int headerBytes, int bodyBytes, long publishedAt,
             long expiresAt) {
-        add(level, position, share, headerBytes, bodyBytes, expiresAt);
+        add(level, position, portion, headerBytes, bodyBytes, expiresAt);
     }
 
     /** Returns the positions of the replayed messages that enter the index only in {@link #finish}. */
@@ -146,8 +146,8 @@ public class RecoveredMessages {
     }
 
     private void add(
-            int level, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
-        open(level).append(position, share, headerBytes, bodyBytes, expiresAtMillis, null);
+            int level, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        open(level).append(position, portion, headerBytes, bodyBytes, expiresAtMillis, null);
     }
 
     protected final PagedIndex open(int level) {
@@ -246,8 +246,8 @@ public class RecoveredMessages {
         }
         int level = checked(section.getShort());
         IndexBlockCodec.decode(
-                section, (position, share, headerBytes, bodyBytes, expires, message) -> {
-                    add(level, position, share, headerBytes, bodyBytes, expires);
+                section, (position, portion, headerBytes, bodyBytes, expires, message) -> {
+                    add(level, position, portion, headerBytes, bodyBytes, expires);
                     if (position >= checkpoint) {
                         markPossibleDuplicate(position);
                     }
@@ -331,7 +331,7 @@ public class RecoveredMessages {
                 sequence++;
             }
             sequence = sequence > block.lastSequence() ? Math.max(sequence, index.nextSequence()) : sequence;
-            numbered.add(new IndexEntry(sequence++, each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+            numbered.add(new IndexEntry(sequence++, each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
                     each.expiresAtMillis()));
         }
         return numbered;
@@ -356,7 +356,7 @@ public class RecoveredMessages {
         long dueAt = SteadyClock.shift(message.notBeforeMillis(), clockOffsetMillis);
         long expiresAt = rebuiltTime(message.publishedMillis() + clockOffsetMillis, dueAt, message.ttlMillis());
         return new IndexEntry(ScheduledMessage.UNNUMBERED, message.position(),
-                BrokerJournal.share(message.payloadBytes(), message.queueIds().length), 0,
+                BrokerJournal.portion(message.payloadBytes(), message.queueIds().length), 0,
                 message.bodyBytes(), expiresAt, options.levelOf(message.priority()), dueAt);
     }
 
@@ -366,10 +366,10 @@ public class RecoveredMessages {
     }
 
     /** Returns the bytes of its messages' records that the queue accounts for. */
-    public long shareBytes() {
-        return retainedShareBytes
+    public long portionBytes() {
+        return retainedPortionBytes
                 + IntStream.concat(IntStream.range(0, levels.length), IntStream.of(IndexSection.SCHEDULED))
-                        .mapToObj(this::blocks).flatMap(List::stream).mapToLong(each -> each.totals().shareBytes())
+                        .mapToObj(this::blocks).flatMap(List::stream).mapToLong(each -> each.totals().portionBytes())
                         .sum();
     }
 
@@ -392,7 +392,7 @@ public class RecoveredMessages {
     public interface RecordRetainer {
 
         /** Retains a surviving message's journal record. */
-        void retain(long position, int share);
+        void retain(long position, int portion);
     }
 
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
@@ -407,7 +407,7 @@ public class RecoveredMessages {
         }
         if (!holds.byBranch().isEmpty()) {
             holds.finish(position -> finalPosition(position, moves));
-            holds.sends().forEach(send -> out.retain(send.location(), send.share()));
+            holds.sends().forEach(send -> out.retain(send.location(), send.portion()));
             markDue(moves, holds.acknowledged()::containsKey);
         }
         LongHashSet duplicates = new LongHashSet();
@@ -429,19 +429,19 @@ public class RecoveredMessages {
             long keptNumbersEnd = keptNumbersEnd(level);
             remaining.skipTo(keptNumbersEnd);
             blocks(level).forEach(each -> count[priority] += (int) each.totals().expiring());
-            found.forEachNumbered((sequence, position, share, headerBytes, bodyBytes, expires, message) -> {
+            found.forEachNumbered((sequence, position, portion, headerBytes, bodyBytes, expires, message) -> {
                 long at = unchanged ? position : finalPosition(position, moves);
                 if (at == MISSING || duplicates.contains(at) && !seen.add(at)) {
                     return;
                 }
                 if (queueDeleted || !marks.isEmpty() && marks.containsKey(at)) {
                     addDeadLetter(
-                            new ScheduledMessage(priority, at, share, headerBytes, bodyBytes, expires, 0, null, null),
+                            new ScheduledMessage(priority, at, portion, headerBytes, bodyBytes, expires, 0, null, null),
                             marks.get(at), out);
                     return;
                 }
-                out.retain(at, share);
-                retainedShareBytes += share;
+                out.retain(at, portion);
+                retainedPortionBytes += portion;
                 if (expires != QueueEntry.NEVER) {
                     count[priority]++;
                 }
@@ -449,7 +449,7 @@ public class RecoveredMessages {
                     stillFailed.put(at, 0); // the new position no longer implies that it was delivered
                 }
                 if (!unchanged) {
-                    remaining.append(sequence < keptNumbersEnd ? sequence : remaining.nextSequence(), at, share,
+                    remaining.append(sequence < keptNumbersEnd ? sequence : remaining.nextSequence(), at, portion,
                             headerBytes,
                             bodyBytes, expires, null);
                 }
@@ -466,8 +466,8 @@ public class RecoveredMessages {
                     addDeadLetter(entry, marks.get(at), out);
                     continue;
                 }
-                out.retain(at, entry.share());
-                retainedShareBytes += entry.share();
+                out.retain(at, entry.portion());
+                retainedPortionBytes += entry.portion();
                 if (at != entry.location() && entry.location() <= deliveredUpTo) {
                     stillFailed.put(at, 0);
                 }
@@ -488,7 +488,7 @@ public class RecoveredMessages {
     /** @param mark null for a message that was deleted with its queue */
     private void addDeadLetter(ScheduledMessage entry, @Nullable DeadLetterMark mark, RecordRetainer out) {
         if (mark != null) {
-            out.retain(entry.location(), entry.share());
+            out.retain(entry.location(), entry.portion());
             deadLetters.add(new RecoveredDeadLetter(entry, mark));
         }
     }
@@ -510,7 +510,7 @@ public class RecoveredMessages {
     /** Reports the position of each message in memory, and of at most {@code maxStored} others. Call after {@link #finish}. */
     public void forEachPosition(long maxStored, LongConsumer action) {
         forEachStored(maxStored, each -> action.accept(each.position()));
-        forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> action.accept(position));
+        forEachReady((position, portion, headerBytes, bodyBytes, expires, message) -> action.accept(position));
         scheduled.forEach(entry -> action.accept(entry.location()));
         holds.sends().forEach(send -> action.accept(send.location()));
         deadLetters.forEach(each -> action.accept(each.entry.location()));
@@ -542,7 +542,7 @@ public class RecoveredMessages {
                 charges.put(each.position(), charge);
             }
         });
-        forEachReady((position, share, headerBytes, bodyBytes, expires, message) -> {
+        forEachReady((position, portion, headerBytes, bodyBytes, expires, message) -> {
             MessageCapacityCharge charge = lookup.chargeOf(position, headerBytes + bodyBytes + Message.OVERHEAD_BYTES);
             if (charge != null) {
                 charges.put(position, charge);
@@ -621,7 +621,7 @@ public class RecoveredMessages {
             if (!sent.test(finalPosition(each.location(), moves))) {
                 unsent.add(each);
             } else {
-                add(each.level(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                add(each.level(), each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
                         each.expiresAtMillis());
             }
         }

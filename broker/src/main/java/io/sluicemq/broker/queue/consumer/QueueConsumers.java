@@ -112,7 +112,7 @@ public final class QueueConsumers {
                 && (singleActive || consumer.spec().arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE));
     }
 
-    public boolean hasSharedCredit() {
+    public boolean hasPooledCredit() {
         return sharing > 0;
     }
 
@@ -137,7 +137,7 @@ public final class QueueConsumers {
         if (consumer.browses()) {
             browsing++;
         }
-        if (consumer.spec().sharedCredit()) {
+        if (consumer.spec().pooledCredit()) {
             sharing++;
         }
         if (active == null && mayBecomeActive(consumer)) {
@@ -163,7 +163,7 @@ public final class QueueConsumers {
         if (consumer.browses()) {
             browsing--;
         }
-        if (consumer.spec().sharedCredit()) {
+        if (consumer.spec().pooledCredit()) {
             sharing--;
         }
         if (consumer.inRotation()) {

@@ -17,7 +17,7 @@ public interface DeadLetterSink {
      * @param completion has one obligation met when the move is durable; may be null
      */
     void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position, int share,
+            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long position, int portion,
             @Nullable Completion completion);
 
     /** Returns whether dead letters are waiting for capacity, so that deferrable ones should not be created. */

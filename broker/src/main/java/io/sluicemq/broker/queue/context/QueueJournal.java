@@ -23,10 +23,10 @@ public interface QueueJournal {
     long TOO_LARGE = -2;
 
     /** Records a removal. {@code completion}, if not null, has one obligation met when the removal is durable. */
-    void recordRemoval(long position, int share, @Nullable Completion completion);
+    void recordRemoval(long position, int portion, @Nullable Completion completion);
 
     /** Like {@link #recordRemoval}, for a removal already covered by a commit or queue deletion record. */
-    void releaseRecord(long position, int share, @Nullable Completion completion);
+    void releaseRecord(long position, int portion, @Nullable Completion completion);
 
     /** Removes all messages in the index. */
     void discard(PagedIndex messages, boolean queueDeleted);
@@ -60,7 +60,7 @@ public interface QueueJournal {
     int lastRecordBytes();
 
     /** Releases a transient record whose message was removed. */
-    void releaseTransient(long position, int share);
+    void releaseTransient(long position, int portion);
 
     /** Schedules an asynchronous page-out of the queue. */
     void requestPageOut();
@@ -107,9 +107,9 @@ public interface QueueJournal {
     /**
      * Reports messages for the queue's share of the disk.
      *
-     * @param shareBytes the bytes of their records that this queue accounts for
+     * @param portionBytes the bytes of their records that this queue accounts for
      */
-    void onStored(boolean persistent, long sizeBytes, long shareBytes);
+    void onStored(boolean persistent, long sizeBytes, long portionBytes);
 
     void requestDiskSample();
 

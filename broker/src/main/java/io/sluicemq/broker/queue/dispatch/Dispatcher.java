@@ -241,7 +241,7 @@ public final class Dispatcher {
     }
 
     private void requestCredit() {
-        if (!queue.consumers().hasSharedCredit()) {
+        if (!queue.consumers().hasPooledCredit()) {
             return;
         }
         QueueConsumer active = queue.consumers().active();
@@ -334,7 +334,7 @@ public final class Dispatcher {
 
     /** Delivers a new message to a filtering consumer that has scanned all earlier ones, avoiding a page-out. */
     public boolean tryDispatchDirectly(
-            Message message, int level, long position, int share, long expiresAt, boolean waited) {
+            Message message, int level, long position, int portion, long expiresAt, boolean waited) {
         if (!queue.consumers().hasFiltering() || queue.groups().anyReady() && queue.consumers().hasUnfiltered()
                 || waited && expiresAt <= queue.clock().millis()
                 || queue.options().lastValueKey() != null || (throttle != null && throttle.isPaused())
@@ -349,7 +349,7 @@ public final class Dispatcher {
         dispatching = false;
         if (receiver != null) {
             queue.consumers().onAppended(queue, message, level, queue.ready().takeSequence(level));
-            entry.setRecord(position, share);
+            entry.setRecord(position, portion);
             queue.memory().retain(message);
             assign(entry, receiver);
             entry.deliver(queue.loop());

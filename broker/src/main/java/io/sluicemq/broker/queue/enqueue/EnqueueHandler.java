@@ -60,10 +60,10 @@ public final class EnqueueHandler {
         return overflow;
     }
 
-    public @Nullable BrokerError enqueue(Message incoming, long position, int share, boolean reserved,
+    public @Nullable BrokerError enqueue(Message incoming, long position, int portion, boolean reserved,
             @Nullable Producer producer) {
         Message message = withOwnCharge(incoming);
-        if (!admit(message, position, share, reserved)) {
+        if (!admit(message, position, portion, reserved)) {
             return null;
         }
         BrokerError rejection =
@@ -71,10 +71,10 @@ public final class EnqueueHandler {
         if (rejection != null) {
             queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
             queue.account().recordRejected();
-            queue.dequeue().refuse(message, position, share);
+            queue.dequeue().refuse(message, position, portion);
             return rejection;
         }
-        if (!queue.store().add(message, position, share)) {
+        if (!queue.store().add(message, position, portion)) {
             return new BrokerError.AddressFull(queue.name(), queue.account().virtualHost(),
                     "the journal has no capacity");
         }
@@ -89,15 +89,15 @@ public final class EnqueueHandler {
         boolean anyPaged = false;
         for (CommittedMessage each : messages) {
             long location = each.location(queue.durable());
-            int share = each.share(queue.durable());
+            int portion = each.portion(queue.durable());
             if (each.message() == null) {
-                enqueuePaged(each, Charges.ofQueue(each.charge(), queue.account()), location, share,
+                enqueuePaged(each, Charges.ofQueue(each.charge(), queue.account()), location, portion,
                         reserved);
                 anyPaged = true;
             } else {
                 Message message = withOwnCharge(each.message());
-                if (admit(message, location, share, reserved)) {
-                    queue.store().add(message, location, share);
+                if (admit(message, location, portion, reserved)) {
+                    queue.store().add(message, location, portion);
                 }
             }
         }
@@ -117,7 +117,7 @@ public final class EnqueueHandler {
 
     /** Adds a message that is only in the journal, without reading it. */
     private void enqueuePaged(
-            CommittedMessage committed, @Nullable MessageCapacityCharge charge, long location, int share,
+            CommittedMessage committed, @Nullable MessageCapacityCharge charge, long location, int portion,
             boolean reserved) {
         CommittedMessage.Metadata message = committed.metadata();
         boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
@@ -129,16 +129,16 @@ public final class EnqueueHandler {
                 charge.onRemoved(queue.loop());
             }
             if (PagedIndex.isTransient(location)) {
-                queue.journal().releaseTransient(PagedIndex.position(location), share);
+                queue.journal().releaseTransient(PagedIndex.position(location), portion);
             } else {
-                queue.journal().recordRemoval(location, share, null);
+                queue.journal().recordRemoval(location, portion, null);
             }
             return;
         }
         queue.rates.countIn();
         queue.observers().onEnqueuedPaged(committed, location);
         ScheduledMessage entry = new ScheduledMessage(
-                queue.ready().level(message.priority()), location, share, message.headerBytes(), message.bodyBytes(),
+                queue.ready().level(message.priority()), location, portion, message.headerBytes(), message.bodyBytes(),
                 expiry.expiresAt(message.ttlMillis(), message.notBeforeMillis()),
                 queue.clock().fromWall(message.notBeforeMillis()), null, charge);
         if (queue.store().isEarly(message.notBeforeMillis())) {
@@ -151,15 +151,15 @@ public final class EnqueueHandler {
     }
 
     /** Counts a message in the account; returns false if it is dropped instead. */
-    private boolean admit(Message message, long position, int share, boolean reserved) {
+    private boolean admit(Message message, long position, int portion, boolean reserved) {
         if (!overflow.tryCount(message.sizeBytes(), reserved)) {
             queue.observers().onDiscarded(message.historyId(), discardReason(false, message.publisherId()));
-            queue.dequeue().releaseRejected(message, position, share, reserved);
+            queue.dequeue().releaseRejected(message, position, portion, reserved);
             return false;
         }
         if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId()) || !queue.store().collects(message)) {
             queue.observers().onDiscarded(message.historyId(), discardReason(true, message.publisherId()));
-            queue.dequeue().releaseRejected(message, position, share, true);
+            queue.dequeue().releaseRejected(message, position, portion, true);
             return false;
         }
         return true;
@@ -180,15 +180,15 @@ public final class EnqueueHandler {
     }
 
     /** Schedules a message that the store has accepted, or passes it back to be appended. */
-    public void appendOrSchedule(Message message, long position, int share) {
+    public void appendOrSchedule(Message message, long position, int portion) {
         queue.observers().onEnqueued(message, position);
         queue.rates().countIn();
         long expiresAt = expiry.expiresAt(message);
         if (queue.store().isEarly(message.notBeforeMillis())) {
-            scheduled.add(queue.ready().level(message.priority()), message, position, share, expiresAt);
+            scheduled.add(queue.ready().level(message.priority()), message, position, portion, expiresAt);
             queue.counters().add(Counter.DELAYED_MESSAGES, 1);
         } else {
-            queue.store().append(message, position, share, expiresAt);
+            queue.store().append(message, position, portion, expiresAt);
         }
     }
 
@@ -197,14 +197,14 @@ public final class EnqueueHandler {
     *
     * @param waited whether the message was scheduled and so may have expired already
     */
-    public void append(Message message, long position, int share, long expiresAt, boolean waited) {
+    public void append(Message message, long position, int portion, long expiresAt, boolean waited) {
         int level = queue.ready().level(message.priority());
-        if (dispatcher.tryDispatchDirectly(message, level, position, share, expiresAt, waited)) {
+        if (dispatcher.tryDispatchDirectly(message, level, position, portion, expiresAt, waited)) {
             return;
         }
         pager.topics().onAppending(message, level);
         long sequence = queue.ready().nextSequence(level);
-        if (pager.tryAppend(level, position, share, message, expiresAt)) {
+        if (pager.tryAppend(level, position, portion, message, expiresAt)) {
             onAppended(message, level, sequence);
             queue.pending().onAdded(message.bodyBytes(), expiresAt);
             if (lastValues != null) {
@@ -219,7 +219,7 @@ public final class EnqueueHandler {
             return;
         }
         QueueEntry entry = new QueueEntry(queue, message, queue.ready().takeSequence(level), expiresAt);
-        entry.setRecord(position, share);
+        entry.setRecord(position, portion);
         entry.setWaited(waited);
         queue.memory().retain(message);
         queue.pending().append(entry);
@@ -241,7 +241,7 @@ public final class EnqueueHandler {
     private void onAppended(Message message, int level, long sequence) {
         queue.consumers().onAppended(queue, message, level, sequence);
         // A fan-out would decode the IDs once for each of its queues.
-        queue.search().onAppended(message, level, sequence, !queue.consumers().hasUnfiltered() && !message.isShared());
+        queue.search().onAppended(message, level, sequence, !queue.consumers().hasUnfiltered() && !message.isFannedOut());
     }
 
     void onDue(ScheduledMessage entry) {

@@ -118,9 +118,9 @@ public final class ScheduledDeliveryHandler {
     }
 
     /** Adds a message that is counted in the account but not yet in message memory. */
-    void add(int level, Message message, long position, int share, long expiresAtMillis) {
+    void add(int level, Message message, long position, int portion, long expiresAtMillis) {
         long location = position;
-        int bytes = share;
+        int bytes = portion;
         if (position == QueueEntry.NOT_JOURNALED && queue.memory().isTight()) {
             long written = queue.journal().writeTransient(message);
             if (written >= 0) {
@@ -180,7 +180,7 @@ public final class ScheduledDeliveryHandler {
             entry.setMessage(null);
             residentBytes -= message.memoryBytes();
             residents--;
-            budget.spend(entry.share());
+            budget.spend(entry.portion());
             queue.counters().addPagedOut(message.memoryBytes());
             addMemoryBytes(-before);
             queue.memory().releaseUnretained(message);
@@ -213,7 +213,7 @@ public final class ScheduledDeliveryHandler {
         if (entry.message() == null) {
             return 0;
         }
-        return entry.message().isShared() ? Message.ENTRY_BYTES : entry.message().memoryBytes();
+        return entry.message().isFannedOut() ? Message.ENTRY_BYTES : entry.message().memoryBytes();
     }
 
     /** Removes a message for an admin operation, which settles the entry. It stays in the queue's account. */
@@ -226,7 +226,7 @@ public final class ScheduledDeliveryHandler {
         }
         scheduled.setMessage(null); // a page-out in progress must skip it
         return mapper.toEntry(
-                content, QueueEntry.SCHEDULED, scheduled.location(), scheduled.share(), scheduled.expiresAtMillis());
+                content, QueueEntry.SCHEDULED, scheduled.location(), scheduled.portion(), scheduled.expiresAtMillis());
     }
 
     /** Reverses {@link #take}. */
@@ -358,7 +358,7 @@ public final class ScheduledDeliveryHandler {
                 entry.charge().onRemoved(queue.loop());
             }
             if (entry.message() == null) {
-                queue.dequeue().removeFromJournal(entry.location(), entry.share(), queueDeleted, null);
+                queue.dequeue().removeFromJournal(entry.location(), entry.portion(), queueDeleted, null);
             } else {
                 queue.memory().releaseUnretained(entry.message());
             }
@@ -397,7 +397,7 @@ public final class ScheduledDeliveryHandler {
                 long to = relocation.applyAsLong(position);
                 if (to >= 0) {
                     entry.relocateBy(to - position);
-                    moved.onMoved(position, to, entry.share());
+                    moved.onMoved(position, to, entry.portion());
                 }
             }
         }

@@ -47,5 +47,5 @@ public interface CommittedMessage {
     long location(boolean journaledQueue);
 
     /** Returns the bytes of the record at {@link #location} that each queue accounts for. */
-    int share(boolean journaledQueue);
+    int portion(boolean journaledQueue);
 }

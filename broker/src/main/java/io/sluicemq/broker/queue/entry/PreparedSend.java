@@ -12,7 +12,7 @@ public final class PreparedSend implements CommittedMessage {
 
     private final @Nullable Message message;
     private final Metadata metadata;
-    private final int share;
+    private final int portion;
     private final @Nullable HistoryId historyId;
     private final boolean recovered;
     /** A paged index location; changed by compaction. */
@@ -23,7 +23,7 @@ public final class PreparedSend implements CommittedMessage {
     public PreparedSend(CommittedMessage source, boolean journaledQueue) {
         this.message = source.message();
         this.metadata = source.metadata();
-        this.share = source.share(journaledQueue);
+        this.portion = source.portion(journaledQueue);
         this.location = source.location(journaledQueue);
         this.charge = source.charge();
         this.historyId = source.historyId();
@@ -35,7 +35,7 @@ public final class PreparedSend implements CommittedMessage {
         this.metadata = new Metadata(
                 send.headerBytes(), send.bodyBytes(), send.priority(), send.ttlMillis(), send.notBeforeMillis(),
                 ConnectionIdentity.NO_CONNECTION);
-        this.share = send.share();
+        this.portion = send.portion();
         this.location = send.position();
         this.historyId = null;
         this.recovered = true;
@@ -58,7 +58,7 @@ public final class PreparedSend implements CommittedMessage {
     }
 
     public XaRecord.Send toRecord() {
-        return new XaRecord.Send(location, share, metadata.headerBytes(), metadata.bodyBytes(), metadata.priority(),
+        return new XaRecord.Send(location, portion, metadata.headerBytes(), metadata.bodyBytes(), metadata.priority(),
                 metadata.ttlMillis(), metadata.notBeforeMillis());
     }
 
@@ -83,12 +83,12 @@ public final class PreparedSend implements CommittedMessage {
     }
 
     @Override
-    public int share(boolean journaledQueue) {
-        return share;
+    public int portion(boolean journaledQueue) {
+        return portion;
     }
 
-    public int share() {
-        return share;
+    public int portion() {
+        return portion;
     }
 
     @Override

@@ -5,7 +5,7 @@ import io.sluicemq.api.message.MessageCapacityCharge;
 import org.jspecify.annotations.Nullable;
 
 /** A resident message for one queue that promises capacity outside a transaction. */
-public record PromisedMessage(Message message, long position, int recordShare) implements CommittedMessage {
+public record PromisedMessage(Message message, long position, int recordPortion) implements CommittedMessage {
 
     /** Describes a message that is not yet journaled, to request or withdraw a promise. */
     public PromisedMessage(Message message) {
@@ -28,7 +28,7 @@ public record PromisedMessage(Message message, long position, int recordShare) i
     }
 
     @Override
-    public int share(boolean journaledQueue) {
-        return recordShare;
+    public int portion(boolean journaledQueue) {
+        return recordPortion;
     }
 }

@@ -558,12 +558,12 @@ public final class QueueConsumer {
     }
 
     public boolean canTake() {
-        return hasDemand() && isWindowOpen() && (!spec.sharedCredit() || granted > 0);
+        return hasDemand() && isWindowOpen() && (!spec.pooledCredit() || granted > 0);
     }
 
     /** Requests shared credit, once, if nothing else prevents a delivery. */
     public void requestCredit(Loop loop) {
-        if (spec.sharedCredit() && granted == 0 && !creditRequested && hasDemand() && isWindowOpen()) {
+        if (spec.pooledCredit() && granted == 0 && !creditRequested && hasDemand() && isWindowOpen()) {
             creditRequested = true;
             send(loop, sink::onCreditNeeded);
         }
@@ -595,7 +595,7 @@ public final class QueueConsumer {
         windowBytes -= bytes;
         delivered++;
         stalledSeconds = 0;
-        if (spec.sharedCredit()) {
+        if (spec.pooledCredit()) {
             granted--;
             advance = Math.min(advance, granted);
         }
@@ -693,7 +693,7 @@ public final class QueueConsumer {
         if (!hasDemand() || !isWindowOpen()) {
             return 0;
         }
-        if (spec.sharedCredit()) {
+        if (spec.pooledCredit()) {
             return creditRequested ? 0 : 1; // only the client's loop knows the shared pool
         }
         long free = Math.min(credit, limit - delivered);

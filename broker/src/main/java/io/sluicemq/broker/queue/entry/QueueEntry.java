@@ -85,7 +85,7 @@ public final class QueueEntry implements Delivery, Runnable {
      */
     private long position = NOT_JOURNALED;
     /** Bytes of its record that this entry accounts for. In an unsettled copy, the size of the message. */
-    private int share;
+    private int portion;
     /** Links in the list of unacknowledged messages. */
     private @Nullable QueueEntry previous;
 
@@ -207,17 +207,17 @@ public final class QueueEntry implements Delivery, Runnable {
         return consumer;
     }
 
-    public void setRecord(long position, int share) {
+    public void setRecord(long position, int portion) {
         this.position = position;
-        this.share = share;
+        this.portion = portion;
     }
 
     public void relocateBy(long delta) {
         position += delta;
     }
 
-    public int share() {
-        return share;
+    public int portion() {
+        return portion;
     }
 
     public @Nullable QueueEntry previous() {
@@ -270,7 +270,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     public void markUnsettledCopy() {
         slot = COPY_SLOT;
-        share = message.sizeBytes();
+        portion = message.sizeBytes();
     }
 
     /** Returns whether the message must wait for its delivery time again if it is requeued or recovered. */
@@ -462,7 +462,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public int windowBytes() {
-        return isUnsettledCopy() ? share : message.sizeBytes();
+        return isUnsettledCopy() ? portion : message.sizeBytes();
     }
 
     @Override

@@ -116,7 +116,7 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
         long location = 0;
         int unchanged = 0;
         for (IndexEntry each : entries) {
-            long[] fields = {each.sequence() - sequence, each.location() - location, each.share(), each.headerBytes(),
+            long[] fields = {each.sequence() - sequence, each.location() - location, each.portion(), each.headerBytes(),
                 each.bodyBytes(), each.expiresAtMillis(), each.level(), each.notBeforeMillis()};
             sequence = each.sequence();
             location = each.location();
@@ -173,7 +173,7 @@ public record BlockContents(List<IndexBlock> blocks, List<IndexEntry> entries) {
 
     private static void encode(ByteBuffer out, IndexBlock.Totals totals) {
         NumberCodec.putVarint(out, totals.entries());
-        NumberCodec.putVarint(out, totals.shareBytes());
+        NumberCodec.putVarint(out, totals.portionBytes());
         NumberCodec.putVarint(out, totals.headerBytes());
         NumberCodec.putVarint(out, totals.bodyBytes());
         NumberCodec.putVarint(out, totals.expiring());

@@ -24,30 +24,30 @@ public record IndexBlock(
     static final int HEAP_BYTES = 144;
 
     /** Sums over index entries. {@code expiring} counts those with an expiry time. */
-    public record Totals(long entries, long shareBytes, long headerBytes, long bodyBytes, long expiring) {
+    public record Totals(long entries, long portionBytes, long headerBytes, long bodyBytes, long expiring) {
 
         static final Totals NONE = new Totals(0, 0, 0, 0, 0);
 
         static Totals of(List<IndexEntry> all, boolean durableOnly) {
             long entries = 0;
-            long shareBytes = 0;
+            long portionBytes = 0;
             long headerBytes = 0;
             long bodyBytes = 0;
             long expiring = 0;
             for (IndexEntry each : all) {
                 if (!durableOnly || each.isDurable()) {
                     entries++;
-                    shareBytes += each.share();
+                    portionBytes += each.portion();
                     headerBytes += each.headerBytes();
                     bodyBytes += each.bodyBytes();
                     expiring += each.expiresAtMillis() == QueueEntry.NEVER ? 0 : 1;
                 }
             }
-            return new Totals(entries, shareBytes, headerBytes, bodyBytes, expiring);
+            return new Totals(entries, portionBytes, headerBytes, bodyBytes, expiring);
         }
 
         Totals plus(Totals other, int sign) {
-            return new Totals(entries + sign * other.entries, shareBytes + sign * other.shareBytes,
+            return new Totals(entries + sign * other.entries, portionBytes + sign * other.portionBytes,
                     headerBytes + sign * other.headerBytes, bodyBytes + sign * other.bodyBytes,
                     expiring + sign * other.expiring);
         }

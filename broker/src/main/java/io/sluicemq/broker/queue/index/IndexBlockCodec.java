@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
  *
  * <pre>
  *  block = count(i32) group*            until count entries are read
- *  group = tag(varint) delta(zigzag) [share(varint) headerBytes(varint) bodyBytes(varint)] [expires(zigzag)]
+ *  group = tag(varint) delta(zigzag) [portion(varint) headerBytes(varint) bodyBytes(varint)] [expires(zigzag)]
  *
  *  tag      entry count * 4, + 2 if the three sizes equal the previous group's, + 1 if the entry expires
  *  delta    (position - previous position) / 8, the same for each entry of the group; positions start at 0
@@ -43,7 +43,7 @@ public final class IndexBlockCodec {
     private long position;
     private long expiresAtMillis;
     /** Sizes of the group written last. */
-    private int writtenShare;
+    private int writtenPortion;
 
     private int writtenHeaderBytes;
     private int writtenBodyBytes;
@@ -52,7 +52,7 @@ public final class IndexBlockCodec {
     private int run;
 
     private long runDelta;
-    private int runShare;
+    private int runPortion;
     private int runHeaderBytes;
     private int runBodyBytes;
 
@@ -66,7 +66,7 @@ public final class IndexBlockCodec {
         entries = 0;
         position = 0;
         expiresAtMillis = 0;
-        writtenShare = 0;
+        writtenPortion = 0;
         writtenHeaderBytes = 0;
         writtenBodyBytes = 0;
         run = 0;
@@ -74,10 +74,10 @@ public final class IndexBlockCodec {
     }
 
     /** Adds an entry, whose position must be a non-negative multiple of 8; returns false if the block is full. */
-    boolean add(long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
-        if (position < 0 || (position & 7) != 0 || (share | headerBytes | bodyBytes) < 0) {
+    boolean add(long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        if (position < 0 || (position & 7) != 0 || (portion | headerBytes | bodyBytes) < 0) {
             throw new IllegalArgumentException(
-                    "invalid index entry: position " + position + ", share " + share + ", header " + headerBytes
+                    "invalid index entry: position " + position + ", portion " + portion + ", header " + headerBytes
                             + ", body "
                             + bodyBytes);
         }
@@ -89,7 +89,7 @@ public final class IndexBlockCodec {
         if (run > 0
                 && !expires
                 && delta == runDelta
-                && share == runShare
+                && portion == runPortion
                 && headerBytes == runHeaderBytes
                 && bodyBytes == runBodyBytes) {
             run++;
@@ -100,13 +100,13 @@ public final class IndexBlockCodec {
             }
             writeRun();
             if (expires) {
-                writeGroup(1, delta, share, headerBytes, bodyBytes, EXPIRES);
+                writeGroup(1, delta, portion, headerBytes, bodyBytes, EXPIRES);
                 NumberCodec.putVarint(out, NumberCodec.zigzag(expiresAtMillis - this.expiresAtMillis));
                 this.expiresAtMillis = expiresAtMillis;
             } else {
                 run = 1;
                 runDelta = delta;
-                runShare = share;
+                runPortion = portion;
                 runHeaderBytes = headerBytes;
                 runBodyBytes = bodyBytes;
             }
@@ -126,21 +126,21 @@ public final class IndexBlockCodec {
 
     private void writeRun() {
         if (run > 0) {
-            writeGroup(run, runDelta, runShare, runHeaderBytes, runBodyBytes, 0);
+            writeGroup(run, runDelta, runPortion, runHeaderBytes, runBodyBytes, 0);
             run = 0;
         }
     }
 
-    private void writeGroup(int count, long delta, int share, int headerBytes, int bodyBytes, int expires) {
+    private void writeGroup(int count, long delta, int portion, int headerBytes, int bodyBytes, int expires) {
         boolean same =
-                share == writtenShare && headerBytes == writtenHeaderBytes && bodyBytes == writtenBodyBytes;
+                portion == writtenPortion && headerBytes == writtenHeaderBytes && bodyBytes == writtenBodyBytes;
         NumberCodec.putVarint(out, (long) count << 2 | (same ? SAME_SIZES : 0) | expires);
         NumberCodec.putVarint(out, NumberCodec.zigzag(delta));
         if (!same) {
-            NumberCodec.putVarint(out, share);
+            NumberCodec.putVarint(out, portion);
             NumberCodec.putVarint(out, headerBytes);
             NumberCodec.putVarint(out, bodyBytes);
-            writtenShare = share;
+            writtenPortion = portion;
             writtenHeaderBytes = headerBytes;
             writtenBodyBytes = bodyBytes;
         }
@@ -159,7 +159,7 @@ public final class IndexBlockCodec {
         }
         long position = 0;
         long expiresAtMillis = 0;
-        int share = 0;
+        int portion = 0;
         int headerBytes = 0;
         int bodyBytes = 0;
         while (remaining > 0) {
@@ -172,7 +172,7 @@ public final class IndexBlockCodec {
             }
             long delta = NumberCodec.unzigzag(NumberCodec.readVarint(in)) << 3;
             if ((tag & SAME_SIZES) == 0) {
-                share = NumberCodec.readVarint(in, Integer.MAX_VALUE);
+                portion = NumberCodec.readVarint(in, Integer.MAX_VALUE);
                 headerBytes = NumberCodec.readVarint(in, Integer.MAX_VALUE);
                 bodyBytes = NumberCodec.readVarint(in, Integer.MAX_VALUE);
             }
@@ -187,7 +187,7 @@ public final class IndexBlockCodec {
                     throw new MalformedRecordException(
                             "negative journal position in checkpoint index block: " + position);
                 }
-                out.entry(position, share, headerBytes, bodyBytes, expiry, null);
+                out.entry(position, portion, headerBytes, bodyBytes, expiry, null);
             }
             remaining -= (int) count;
         }

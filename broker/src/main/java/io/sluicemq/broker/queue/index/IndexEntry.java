@@ -9,12 +9,12 @@ package io.sluicemq.broker.queue.index;
  * @param level 0 unless it is scheduled, as is {@code notBeforeMillis}
  */
 public record IndexEntry(
-        long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, int level,
+        long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis, int level,
         long notBeforeMillis) {
 
     /** Creates the entry of a ready message. */
-    public IndexEntry(long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
-        this(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, 0, 0);
+    public IndexEntry(long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis) {
+        this(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, 0, 0);
     }
 
     public long position() {
@@ -31,7 +31,7 @@ public record IndexEntry(
     }
 
     public IndexEntry movedTo(long position) {
-        return new IndexEntry(sequence, location - position() + position, share, headerBytes, bodyBytes,
+        return new IndexEntry(sequence, location - position() + position, portion, headerBytes, bodyBytes,
                 expiresAtMillis, level, notBeforeMillis);
     }
 }

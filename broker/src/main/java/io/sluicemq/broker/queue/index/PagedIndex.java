@@ -256,21 +256,21 @@ public final class PagedIndex {
     public void insertAll(List<IndexEntry> entries) {
         if (entries.isEmpty() || firstInMemory(entries.getFirst().sequence()) <= entries.getLast().sequence()) {
             entries.forEach(
-                    each -> insert(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+                    each -> insert(each.sequence(), each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
                             each.expiresAtMillis(), null));
             return;
         }
         PagedIndexChunk previous = splitBefore(entries.getFirst().sequence());
         PagedIndexChunk chunk = null;
         for (IndexEntry each : entries) {
-            check(each.location(), each.share(), each.headerBytes(), each.bodyBytes(), null);
+            check(each.location(), each.portion(), each.headerBytes(), each.bodyBytes(), null);
             if (chunk == null || !chunk.canAppend(each.sequence())) {
                 chunk = new PagedIndexChunk(capacityFor(2 * entries.size() - 1), false);
                 linkAfter(previous, chunk);
                 previous = chunk;
             }
             long before = chunk.bytes();
-            chunk.append(each.sequence(), each.location(), each.share(), each.headerBytes(), each.bodyBytes(),
+            chunk.append(each.sequence(), each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
                     each.expiresAtMillis(), null);
             onAdded(chunk, before, each.headerBytes(), each.bodyBytes(), each.expiresAtMillis(), null);
         }
@@ -302,22 +302,22 @@ public final class PagedIndex {
 
     /** Appends an entry with the next sequence number. */
     public void append(
-            long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis, @Nullable Message message) {
-        append(nextSequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis, @Nullable Message message) {
+        append(nextSequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
     /**
      * Appends an entry whose sequence number is above all others.
      *
-     * @param share bytes of the record that this entry accounts for
+     * @param portion bytes of the record that this entry accounts for
      * @param headerBytes 0 if unknown after recovery
      * @param expiresAtMillis epoch milliseconds, or {@link QueueEntry#NEVER}
      * @param message null unless pinned
      */
     public void append(
-            long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
-        check(location, share, headerBytes, bodyBytes, message);
+        check(location, portion, headerBytes, bodyBytes, message);
         onModified(sequence);
         if (last == null || !last.canAppend(sequence)) {
             dropIfEmpty();
@@ -325,15 +325,15 @@ public final class PagedIndex {
         }
         nextSequence = Math.max(nextSequence, sequence + 1);
         long before = requireNonNull(last).bytes();
-        last.append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        last.append(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
         onAdded(last, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
     /** Prepends an entry whose sequence number is below all others; see {@link #append}. */
     public void prepend(
-            long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
-        check(location, share, headerBytes, bodyBytes, message);
+        check(location, portion, headerBytes, bodyBytes, message);
         onModified(sequence);
         nextSequence = Math.max(nextSequence, sequence + 1);
         if (first == null || !first.canPrepend(sequence)) {
@@ -343,29 +343,29 @@ public final class PagedIndex {
             linkAfter(null, new PagedIndexChunk(capacity, true));
         }
         long before = requireNonNull(first).bytes();
-        first.prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        first.prepend(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
         onAdded(first, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
     /** Reinserts an entry in sequence order; see {@link #append}. */
     public void insert(
-            long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
         if (size == 0 || last == null || sequence > last.sequence(last.to() - 1)) {
-            append(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            append(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
             return;
         }
         if (sequence < firstInMemory(Long.MIN_VALUE)) {
-            prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            prepend(sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
             return;
         }
-        check(location, share, headerBytes, bodyBytes, message);
+        check(location, portion, headerBytes, bodyBytes, message);
         onModified(sequence);
         PagedIndexChunk chunk = chunkOf(sequence);
         int index = chunk.indexOf(sequence);
         long before = chunk.bytes();
         if (index < chunk.to() && chunk.sequence(index) == sequence) {
-            chunk.refill(index, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+            chunk.refill(index, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
             onAdded(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
             return;
         }
@@ -382,7 +382,7 @@ public final class PagedIndex {
             chunk.compact();
         }
         chunk.insert(
-                chunk.indexOf(sequence), sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
+                chunk.indexOf(sequence), sequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
         onAdded(chunk, before, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
@@ -473,9 +473,9 @@ public final class PagedIndex {
         return chunk;
     }
 
-    private static void check(long location, int share, int headerBytes, int bodyBytes, @Nullable Message message) {
-        if ((share | headerBytes | bodyBytes) < 0) {
-            throw new IllegalArgumentException("negative size in paged index entry: share " + share + ", header "
+    private static void check(long location, int portion, int headerBytes, int bodyBytes, @Nullable Message message) {
+        if ((portion | headerBytes | bodyBytes) < 0) {
+            throw new IllegalArgumentException("negative size in paged index entry: portion " + portion + ", header "
                     + headerBytes + ", body " + bodyBytes);
         }
         if (location < 0
@@ -570,8 +570,8 @@ public final class PagedIndex {
         return nonEmpty().location(nonEmpty().from());
     }
 
-    public int firstShare() {
-        return nonEmpty().share(nonEmpty().from());
+    public int firstPortion() {
+        return nonEmpty().portion(nonEmpty().from());
     }
 
     public int firstHeaderBytes() {
@@ -683,12 +683,12 @@ public final class PagedIndex {
         long before = firstStoredExpired(due);
         int skip = skipFirst;
         int remaining = max;
-        SequencedEntryVisitor counted = (sequence, location, share, header, body, expires, message) -> {
+        SequencedEntryVisitor counted = (sequence, location, portion, header, body, expires, message) -> {
             unpin(message);
             onModified(sequence);
             headerBytes -= header;
             bodyBytes -= body;
-            out.entry(sequence, location, share, header, body, expires, message);
+            out.entry(sequence, location, portion, header, body, expires, message);
         };
         PagedIndexChunk next;
         for (PagedIndexChunk chunk = first; chunk != null && remaining > 0; chunk = next) {
@@ -729,7 +729,7 @@ public final class PagedIndex {
         for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
             for (int i = chunk.from(); i < chunk.to(); i++) {
                 if (!chunk.isHole(i)) {
-                    out.entry(chunk.sequence(i), chunk.location(i), chunk.share(i), chunk.headerBytes(i),
+                    out.entry(chunk.sequence(i), chunk.location(i), chunk.portion(i), chunk.headerBytes(i),
                             chunk.bodyBytes(i), chunk.expiresAt(i), chunk.message(i));
                 }
             }
@@ -781,8 +781,8 @@ public final class PagedIndex {
             }
 
             @Override
-            public int share() {
-                return pager.share();
+            public int portion() {
+                return pager.portion();
             }
         };
         boolean more = true;
@@ -800,7 +800,7 @@ public final class PagedIndex {
         ChunkColumns[] parts = new ChunkColumns[chunks];
         int count = 0;
         for (PagedIndexChunk chunk = first; chunk != null; chunk = chunk.next()) {
-            parts[count++] = chunk.shareColumns();
+            parts[count++] = chunk.aliasColumns();
         }
         return new IndexSnapshot(parts);
     }
@@ -808,14 +808,14 @@ public final class PagedIndex {
     public interface EntryVisitor {
 
         void entry(
-                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+                long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
                 @Nullable Message message);
     }
 
     public interface SequencedEntryVisitor {
 
         void entry(
-                long sequence, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+                long sequence, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
                 @Nullable Message message);
     }
 
@@ -827,18 +827,18 @@ public final class PagedIndex {
         long page(long sequence, Message message);
 
         /** Returns the size in bytes of the record written last. */
-        int share();
+        int portion();
     }
 
     public interface RelocationListener {
 
-        void onMoved(long from, long to, int share);
+        void onMoved(long from, long to, int portion);
     }
 
     /** The columns of a chunk and their used range. */
     record ChunkColumns(
             long[] positions,
-            int[] shares,
+            int[] portions,
             int commonHeaderBytes,
             int @Nullable [] headerBytes,
             int[] bodyBytes,
@@ -903,7 +903,7 @@ public final class PagedIndex {
                 for (int end = Math.min(columns.to, next + max); next < end; next++) {
                     long position = columns.positions[next];
                     if (position >= 0 && !isTransient(position)) {
-                        out.add(new IndexEntry(columns.sequence(next), position, columns.shares[next],
+                        out.add(new IndexEntry(columns.sequence(next), position, columns.portions[next],
                                 columns.headerBytes(next), columns.bodyBytes[next],
                                 columns.expiresAt == null ? QueueEntry.NEVER : columns.expiresAt[next]));
                     }
@@ -914,7 +914,7 @@ public final class PagedIndex {
             } else {
                 for (int end = Math.min(merged.size(), nextMerged + max); nextMerged < end; nextMerged++) {
                     ResidentEntry each = merged.get(nextMerged);
-                    out.add(new IndexEntry(each.sequence, each.position, each.share, each.headerBytes, each.bodyBytes,
+                    out.add(new IndexEntry(each.sequence, each.position, each.portion, each.headerBytes, each.bodyBytes,
                             each.expiresAtMillis));
                 }
             }
@@ -940,7 +940,7 @@ public final class PagedIndex {
                             && (!addBefore(columns.sequence(next))
                                     || !block.add(
                                             position,
-                                            columns.shares[next],
+                                            columns.portions[next],
                                             columns.headerBytes(next),
                                             columns.bodyBytes[next],
                                             columns.expiresAt == null
@@ -967,10 +967,10 @@ public final class PagedIndex {
 
     /** A journaled message that is not in the paged index. */
     public record ResidentEntry(
-            long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis) {
+            long sequence, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis) {
 
         public boolean addTo(IndexBlockCodec block) {
-            return block.add(position, share, headerBytes, bodyBytes, expiresAtMillis);
+            return block.add(position, portion, headerBytes, bodyBytes, expiresAtMillis);
         }
     }
 }

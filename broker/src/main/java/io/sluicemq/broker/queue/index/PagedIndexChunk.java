@@ -32,7 +32,7 @@ final class PagedIndexChunk {
 
     /** Locations, as defined by {@link PagedIndex}. */
     private long[] positions;
-    private int[] shares;
+    private int[] portions;
     private int[] bodyBytes;
     /** Null while all entries have {@link #commonHeaderBytes}, which is the usual case. */
     private int @Nullable [] headerBytes;
@@ -48,7 +48,7 @@ final class PagedIndexChunk {
     private int to;
     private int live;
     private int pinned;
-    private boolean shared;
+    private boolean aliased;
 
     /** Bounds on the journal positions in this chunk. */
     private long minPosition = Long.MAX_VALUE;
@@ -60,7 +60,7 @@ final class PagedIndexChunk {
     PagedIndexChunk(int capacity, boolean fillsBackwards) {
         this.fillsBackwards = fillsBackwards;
         positions = new long[capacity];
-        shares = new int[capacity];
+        portions = new int[capacity];
         bodyBytes = new int[capacity];
         from = fillsBackwards ? capacity : 0;
         to = from;
@@ -145,8 +145,8 @@ final class PagedIndexChunk {
         return pinned;
     }
 
-    int share(int index) {
-        return shares[index];
+    int portion(int index) {
+        return portions[index];
     }
 
     int bodyBytes(int index) {
@@ -172,12 +172,12 @@ final class PagedIndexChunk {
 
     void visit(int index, PagedIndex.EntryVisitor out) {
         out.entry(
-                positions[index], shares[index], headerBytes(index), bodyBytes[index], expiresAt(index),
+                positions[index], portions[index], headerBytes(index), bodyBytes[index], expiresAt(index),
                 message(index));
     }
 
     IndexEntry entry(int index) {
-        return new IndexEntry(sequence(index), positions[index], shares[index], headerBytes(index), bodyBytes[index],
+        return new IndexEntry(sequence(index), positions[index], portions[index], headerBytes(index), bodyBytes[index],
                 expiresAt(index));
     }
 
@@ -211,45 +211,45 @@ final class PagedIndexChunk {
     }
 
     void append(
-            long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            long sequence, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
         setSequence(to, sequence);
-        set(to, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        set(to, position, portion, headerBytes, bodyBytes, expiresAtMillis, message);
         to++;
     }
 
     void prepend(
-            long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            long sequence, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
-        copyIfShared();
+        copyIfAliased();
         setSequence(from - 1, sequence);
-        set(from - 1, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        set(from - 1, position, portion, headerBytes, bodyBytes, expiresAtMillis, message);
         from--;
     }
 
     /** Puts an entry back into the hole it left. */
     void refill(
-            int index, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            int index, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
-        copyIfShared();
-        set(index, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        copyIfAliased();
+        set(index, position, portion, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 
     /** Inserts an entry at {@code index}; requires {@link #canAppend}. */
     void insert(
-            int index, long sequence, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            int index, long sequence, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
-        copyIfShared();
+        copyIfAliased();
         allocateOffsets();
         shift(positions, index);
-        shift(shares, index);
+        shift(portions, index);
         shift(this.bodyBytes, index);
         shift(this.headerBytes, index);
         shift(expiresAt, index);
         shift(messages, index);
         shift(offsets, index);
         setSequence(index, sequence);
-        set(index, position, share, headerBytes, bodyBytes, expiresAtMillis, message);
+        set(index, position, portion, headerBytes, bodyBytes, expiresAtMillis, message);
         to++;
     }
 
@@ -266,12 +266,12 @@ final class PagedIndexChunk {
 
     /** Moves the entries from a slot on, which must not be the first, to a new chunk. That chunk may be empty. */
     PagedIndexChunk splitAt(int middle) {
-        copyIfShared();
+        copyIfAliased();
         PagedIndexChunk tail = new PagedIndexChunk(Math.max(MIN_ENTRIES, to - middle), false);
         for (int i = middle; i < to; i++) {
             if (!isHole(i)) {
                 tail.append(
-                        sequence(i), positions[i], shares[i], headerBytes(i), bodyBytes[i], expiresAt(i), message(i));
+                        sequence(i), positions[i], portions[i], headerBytes(i), bodyBytes[i], expiresAt(i), message(i));
                 unpin(i);
                 live--;
             }
@@ -302,7 +302,7 @@ final class PagedIndexChunk {
     }
 
     private void set(
-            int index, long position, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            int index, long position, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             @Nullable Message message) {
         setHeaderBytes(index, headerBytes);
         if (expiresAtMillis != QueueEntry.NEVER && expiresAt == null) {
@@ -313,7 +313,7 @@ final class PagedIndexChunk {
             messages = new @Nullable Message[capacity()];
         }
         positions[index] = position;
-        shares[index] = share;
+        portions[index] = portion;
         this.bodyBytes[index] = bodyBytes;
         if (expiresAt != null) {
             expiresAt[index] = expiresAtMillis;
@@ -360,7 +360,7 @@ final class PagedIndexChunk {
         if (index == from) {
             removeFirst();
         } else {
-            copyIfShared();
+            copyIfAliased();
             positions[index] = HOLE;
             unpin(index);
             live--;
@@ -383,7 +383,7 @@ final class PagedIndexChunk {
 
     /** Prepares an empty chunk for reuse; returns false if it is too large to keep or shared with a snapshot. */
     boolean reset() {
-        if (shared || capacity() > MIN_ENTRIES || offsets != null) {
+        if (aliased || capacity() > MIN_ENTRIES || offsets != null) {
             return false;
         }
         from = fillsBackwards ? capacity() : 0;
@@ -410,8 +410,8 @@ final class PagedIndexChunk {
             remaining--;
             live--;
             out.entry(
-                    sequence(i), positions[i], shares[i], headerBytes(i), bodyBytes[i], expiresAt(i), message(i));
-            copyIfShared();
+                    sequence(i), positions[i], portions[i], headerBytes(i), bodyBytes[i], expiresAt(i), message(i));
+            copyIfAliased();
             positions[i] = HOLE;
             unpin(i);
         }
@@ -432,7 +432,7 @@ final class PagedIndexChunk {
         int capacity = Math.max(MIN_ENTRIES, Integer.highestOneBit(live) * 2);
         int[] newOffsets = new int[capacity];
         long[] newPositions = new long[capacity];
-        int[] newShares = new int[capacity];
+        int[] newPortions = new int[capacity];
         int[] newBodyBytes = new int[capacity];
         int[] newHeaderBytes = headerBytes == null ? null : new int[capacity];
         long[] newExpiresAt = minExpiresAt == QueueEntry.NEVER ? null : new long[capacity];
@@ -444,7 +444,7 @@ final class PagedIndexChunk {
             }
             newOffsets[count] = (int) (sequence(i) - base);
             newPositions[count] = positions[i];
-            newShares[count] = shares[i];
+            newPortions[count] = portions[i];
             newBodyBytes[count] = bodyBytes[i];
             if (newHeaderBytes != null) {
                 newHeaderBytes[count] = headerBytes(i);
@@ -459,14 +459,14 @@ final class PagedIndexChunk {
         }
         offsets = newOffsets;
         positions = newPositions;
-        shares = newShares;
+        portions = newPortions;
         bodyBytes = newBodyBytes;
         headerBytes = newHeaderBytes;
         expiresAt = newExpiresAt;
         messages = newMessages;
         from = 0;
         to = count;
-        shared = false;
+        aliased = false;
     }
 
     boolean overlaps(long lowest, long highest) {
@@ -485,9 +485,9 @@ final class PagedIndexChunk {
             if (position >= lowest && position <= highest) {
                 long target = relocation.applyAsLong(position);
                 if (target >= 0) {
-                    copyIfShared();
+                    copyIfAliased();
                     positions[i] = target + mark;
-                    out.onMoved(position, target, shares[i]);
+                    out.onMoved(position, target, portions[i]);
                     position = target;
                 }
             }
@@ -510,9 +510,9 @@ final class PagedIndexChunk {
                 return false;
             }
             if (position >= 0) {
-                copyIfShared();
+                copyIfAliased();
                 positions[i] = position + PagedIndex.TRANSIENT;
-                shares[i] = pager.share();
+                portions[i] = pager.portion();
                 extendPositionRange(position);
                 unpin(i);
             }
@@ -523,17 +523,17 @@ final class PagedIndexChunk {
         return true;
     }
 
-    PagedIndex.ChunkColumns shareColumns() {
-        shared = true;
+    PagedIndex.ChunkColumns aliasColumns() {
+        aliased = true;
         return new PagedIndex.ChunkColumns(
-                positions, shares, commonHeaderBytes, headerBytes, bodyBytes, expiresAt, base, offsets, from, to);
+                positions, portions, commonHeaderBytes, headerBytes, bodyBytes, expiresAt, base, offsets, from, to);
     }
 
-    private void copyIfShared() {
-        if (shared) {
-            shared = false;
+    private void copyIfAliased() {
+        if (aliased) {
+            aliased = false;
             positions = positions.clone();
-            shares = shares.clone();
+            portions = portions.clone();
             bodyBytes = bodyBytes.clone();
             headerBytes = headerBytes == null ? null : headerBytes.clone();
             expiresAt = expiresAt == null ? null : expiresAt.clone();

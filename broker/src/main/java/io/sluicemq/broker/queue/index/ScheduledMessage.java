@@ -23,7 +23,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     private final int level;
     /** A {@link PagedIndex} location; changed by compaction. */
     private long location;
-    private int share;
+    private int portion;
     private final int headerBytes;
     private final int bodyBytes;
     private final long expiresAtMillis;
@@ -35,12 +35,12 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     private long arrivalOrder = UNNUMBERED;
 
     public ScheduledMessage(
-            int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
+            int level, long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
             long notBeforeMillis,
             @Nullable Message message, @Nullable MessageCapacityCharge charge) {
         this.level = level;
         this.location = location;
-        this.share = share;
+        this.portion = portion;
         this.headerBytes = headerBytes;
         this.bodyBytes = bodyBytes;
         this.expiresAtMillis = expiresAtMillis;
@@ -65,12 +65,12 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         location += delta;
     }
 
-    public int share() {
-        return share;
+    public int portion() {
+        return portion;
     }
 
-    public void setShare(int share) {
-        this.share = share;
+    public void setShare(int portion) {
+        this.portion = portion;
     }
 
     public int headerBytes() {
@@ -113,7 +113,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     public static ScheduledMessage of(QueueEntry entry, int level) {
         Message message = entry.queuedMessage();
         return new ScheduledMessage(
-                level, entry.position(), entry.share(), message.headerBytes(), message.bodyBytes(),
+                level, entry.position(), entry.portion(), message.headerBytes(), message.bodyBytes(),
                 entry.steadyExpiryMillis(),
                 entry.owner().clock().fromWall(message.notBeforeMillis()), entry.hasRecord() ? null : message,
                 message.charge());
@@ -121,14 +121,14 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
 
     public static ScheduledMessage of(IndexEntry stored) {
         ScheduledMessage entry =
-                new ScheduledMessage(stored.level(), stored.location(), stored.share(), stored.headerBytes(),
+                new ScheduledMessage(stored.level(), stored.location(), stored.portion(), stored.headerBytes(),
                         stored.bodyBytes(), stored.expiresAtMillis(), stored.notBeforeMillis(), null, null);
         entry.arrivalOrder = stored.sequence();
         return entry;
     }
 
     public IndexEntry toIndexEntry() {
-        return new IndexEntry(arrivalOrder, location, share, headerBytes, bodyBytes, expiresAtMillis, level,
+        return new IndexEntry(arrivalOrder, location, portion, headerBytes, bodyBytes, expiresAtMillis, level,
                 notBeforeMillis);
     }
 
@@ -157,7 +157,7 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     }
 
     public void encode(ByteBuffer out) {
-        out.putShort((short) level).putLong(location).putInt(share).putInt(headerBytes).putInt(bodyBytes)
+        out.putShort((short) level).putLong(location).putInt(portion).putInt(headerBytes).putInt(bodyBytes)
                 .putLong(expiresAtMillis).putLong(notBeforeMillis);
     }
 

@@ -335,7 +335,7 @@ public abstract class StoredIndex {
         if (to < 0) {
             return entry;
         }
-        move.listener.onMoved(entry.position(), to, entry.share());
+        move.listener.onMoved(entry.position(), to, entry.portion());
         return entry.movedTo(to);
     }
 

@@ -20,8 +20,8 @@ public final class PagedEntryMapper {
     }
 
     /** Makes a paged-in message resident. */
-    void onPagedIn(Message message, long sequence, long location, int share, long expiresAtMillis) {
-        QueueEntry entry = toEntry(message, sequence, location, share, expiresAtMillis);
+    void onPagedIn(Message message, long sequence, long location, int portion, long expiresAtMillis) {
+        QueueEntry entry = toEntry(message, sequence, location, portion, expiresAtMillis);
         queue.ready().append(entry);
         queue.groups().onAdded(entry);
         if (expiresAtMillis != QueueEntry.NEVER) {
@@ -30,10 +30,10 @@ public final class PagedEntryMapper {
     }
 
     /** Creates the entry for a message that leaves the paged index. */
-    public QueueEntry toEntry(Message message, long sequence, long location, int share, long expiresAtMillis) {
+    public QueueEntry toEntry(Message message, long sequence, long location, int portion, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
         if (location >= 0) {
-            entry.setRecord(location, share);
+            entry.setRecord(location, portion);
         }
         entry.setWaited(true);
         queue.journaled().onPagedIn(entry, location);

@@ -52,22 +52,22 @@ public final class PagedMessageRemover {
     public void drop(int level, long sequence, RemovalReason reason) {
         List<QueueEntry> removed = new ArrayList<>(1);
         queue.ready().paged(level).remove(sequence,
-                (location, share, headerBytes, bodyBytes, expires, pinned) -> removed
-                        .add(take(level, sequence, location, share, headerBytes, bodyBytes, expires, pinned)));
+                (location, portion, headerBytes, bodyBytes, expires, pinned) -> removed
+                        .add(take(level, sequence, location, portion, headerBytes, bodyBytes, expires, pinned)));
         remove(removed, reason);
     }
 
     /** Removes the paged head of a level. It must not be being read. */
     public void dropFirst(int level, RemovalReason reason) {
         PagedIndex index = queue.ready().paged(level);
-        QueueEntry entry = take(level, index.firstSequence(), index.firstLocation(), index.firstShare(),
+        QueueEntry entry = take(level, index.firstSequence(), index.firstLocation(), index.firstPortion(),
                 index.firstHeaderBytes(), index.firstBodyBytes(), index.firstExpiresAt(), index.firstMessage());
         index.removeFirst();
         remove(List.of(entry), reason);
     }
 
     /** Returns the entry of a message that leaves the paged index. */
-    private QueueEntry take(int level, long sequence, long location, int share, int headerBytes, int bodyBytes,
+    private QueueEntry take(int level, long sequence, long location, int portion, int headerBytes, int bodyBytes,
             long expiresAtMillis, @Nullable Message pinned) {
         long key = pinned != null ? PagedIndex.pinnedKey(level, sequence) : PagedIndex.position(location);
         Message message = pinned != null
@@ -75,7 +75,7 @@ public final class PagedMessageRemover {
                 : Message.placeholder(level + queue.options().priorityOffset(), headerBytes, bodyBytes)
                         .charge(charges.take(key));
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
-        entry.setRecord(location, share);
+        entry.setRecord(location, portion);
         queue.ready().addPagedCount(-1);
         pager.mapper().onRemoved(key, bodyBytes, expiresAtMillis);
         return entry;
@@ -126,8 +126,8 @@ public final class PagedMessageRemover {
             int max = EXPIRY_BATCH - due.size();
             toLoad = index.firstStoredExpired(dueMillis) == Long.MAX_VALUE ? toLoad : index;
             index.removeExpired(dueMillis, 0, max,
-                    (sequence, location, share, headerBytes, bodyBytes, expires, pinned) -> due.add(
-                            take(priority, sequence, location, share, headerBytes, bodyBytes, expires, pinned)));
+                    (sequence, location, portion, headerBytes, bodyBytes, expires, pinned) -> due.add(
+                            take(priority, sequence, location, portion, headerBytes, bodyBytes, expires, pinned)));
         }
         if (pass != null) {
             pass.removals += due.size();

@@ -205,7 +205,7 @@ public final class QueuePager {
     // ---- page-out
 
     /** Appends a new message to the paged index; returns false if it should become resident instead. */
-    public boolean tryAppend(int level, long position, int share, Message message, long expiresAtMillis) {
+    public boolean tryAppend(int level, long position, int portion, Message message, long expiresAtMillis) {
         boolean hasPaged = ready.hasPaged(level);
         boolean durable = position != QueueEntry.NOT_JOURNALED;
         if (!hasPaged && ready.resident() == 0) {
@@ -216,7 +216,7 @@ public final class QueuePager {
             return false;
         }
         long location = position;
-        int bytes = share;
+        int bytes = portion;
         if (!durable && full) {
             long written = queue.journal().writeTransient(message);
             if (written >= 0) {
@@ -258,7 +258,7 @@ public final class QueuePager {
     /** Appends a scheduled message that is in the journal and now due. */
     public void appendScheduled(ScheduledMessage entry) {
         ready.openPaged(entry.level()).append(
-                ready.takeSequence(entry.level()), entry.location(), entry.share(), entry.headerBytes(),
+                ready.takeSequence(entry.level()), entry.location(), entry.portion(), entry.headerBytes(),
                 entry.bodyBytes(),
                 entry.expiresAtMillis(), null);
         ready.addPagedCount(1);
@@ -314,7 +314,7 @@ public final class QueuePager {
                 return;
             }
             long location = entry.position();
-            int share = entry.share();
+            int portion = entry.portion();
             if (!entry.hasRecord()) {
                 long position = queue.journal().writeTransient(entry.queuedMessage());
                 if (position == QueueJournal.JOURNAL_FULL) {
@@ -324,22 +324,22 @@ public final class QueuePager {
                     return;
                 }
                 location = position + PagedIndex.TRANSIENT;
-                share = queue.journal().lastRecordBytes();
+                portion = queue.journal().lastRecordBytes();
             }
-            budget.spend(entry.hasRecord() ? 0 : share);
+            budget.spend(entry.hasRecord() ? 0 : portion);
             topics.onPagedOut();
-            moveToIndex(level, entry, location, share);
+            moveToIndex(level, entry, location, portion);
             queue.memory().release(entry.queuedMessage());
         }
     }
 
     /** Moves a level's last resident entry to the head of its paged index, without releasing its memory. */
-    private void moveToIndex(int level, QueueEntry entry, long location, int share) {
+    private void moveToIndex(int level, QueueEntry entry, long location, int portion) {
         Message message = entry.queuedMessage();
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         ready.remove(entry);
         ready.openPaged(level).prepend(
-                entry.sequence(), location, share, message.headerBytes(), message.bodyBytes(),
+                entry.sequence(), location, portion, message.headerBytes(), message.bodyBytes(),
                 entry.steadyExpiryMillis(),
                 inMemory ? message : null);
         ready.addPagedCount(1);
@@ -381,7 +381,7 @@ public final class QueuePager {
         }
 
         @Override
-        public int share() {
+        public int portion() {
             return queue.journal().lastRecordBytes();
         }
     }
@@ -564,7 +564,7 @@ public final class QueuePager {
                             sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes()));
                 }
                 long known = location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level(), first) : location;
-                mapper.onPagedIn(message, first, known, index.firstShare(), index.firstExpiresAt());
+                mapper.onPagedIn(message, first, known, index.firstPortion(), index.firstExpiresAt());
                 index.removeFirst();
                 ready.addPagedCount(-1);
                 loaded++;
@@ -584,10 +584,10 @@ public final class QueuePager {
     /** Removes a message from the paged index; {@code read} is its content unless it is pinned. */
     public QueueEntry extract(int level, long sequence, @Nullable Message read) {
         List<QueueEntry> extracted = new ArrayList<>(1);
-        ready.paged(level).remove(sequence, (location, share, headerBytes, bodyBytes, expiresAtMillis, message) -> {
+        ready.paged(level).remove(sequence, (location, portion, headerBytes, bodyBytes, expiresAtMillis, message) -> {
             if (message != null) {
                 long key = PagedIndex.pinnedKey(level, sequence);
-                extracted.add(mapper.toEntry(message, sequence, key, share, expiresAtMillis));
+                extracted.add(mapper.toEntry(message, sequence, key, portion, expiresAtMillis));
                 return;
             }
             requireNonNull(read).charge(charges.take(PagedIndex.position(location)));
@@ -597,7 +597,7 @@ public final class QueuePager {
                 queue.memory().adjust(Message.OVERHEAD_BYTES);
             }
             queue.dequeue().correctSize(read, sizeBytes(headerBytes, bodyBytes));
-            extracted.add(mapper.toEntry(read, sequence, location, share, expiresAtMillis));
+            extracted.add(mapper.toEntry(read, sequence, location, portion, expiresAtMillis));
         });
         ready.addPagedCount(-1);
         updateMemoryUsage();
@@ -612,7 +612,7 @@ public final class QueuePager {
         List<Message> pagedOut = new ArrayList<>();
         QueueEntry last = ready.last(level);
         while (last != null && last.sequence() > entry.sequence()) {
-            moveToIndex(level, last, last.position(), last.hasRecord() ? last.share() : 0);
+            moveToIndex(level, last, last.position(), last.hasRecord() ? last.portion() : 0);
             if (last.hasRecord()) {
                 pagedOut.add(last.queuedMessage());
             }
@@ -627,15 +627,15 @@ public final class QueuePager {
         List<Message> pagedOut = pageOutAfter(level, entry);
         Message message = entry.queuedMessage();
         long location = entry.position();
-        int share = entry.share();
+        int portion = entry.portion();
         if (location == QueueEntry.NOT_JOURNALED) {
             long written = queue.journal().writeTransient(message);
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
-            share = written < 0 ? 0 : queue.journal().lastRecordBytes();
+            portion = written < 0 ? 0 : queue.journal().lastRecordBytes();
         }
         boolean inMemory = location == PagedIndex.IN_MEMORY;
         ready.openPaged(level).insert(
-                entry.sequence(), location, share, message.headerBytes(), message.bodyBytes(),
+                entry.sequence(), location, portion, message.headerBytes(), message.bodyBytes(),
                 entry.steadyExpiryMillis(),
                 inMemory ? message : null);
         ready.addPagedCount(1);

@@ -91,7 +91,7 @@ final class UnackedMessagePager {
         queue.counters().addPagedOut(message.memoryBytes());
         queue.memory().adjust(Message.OVERHEAD_BYTES);
         queue.memory().release(message);
-        return needsRecord ? entry.share() : 0;
+        return needsRecord ? entry.portion() : 0;
     }
 
     private boolean write(QueueEntry entry) {

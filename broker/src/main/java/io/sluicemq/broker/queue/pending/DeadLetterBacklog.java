@@ -41,7 +41,7 @@ public final class DeadLetterBacklog {
      * @param location its {@link PagedIndex} location when it was added
      */
     public record WaitingDeadLetter(
-            @Nullable Message message, long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge,
+            @Nullable Message message, long location, int portion, int sizeBytes, @Nullable MessageCapacityCharge charge,
             DeadLetterEvent.Reason reason, RejectionDetails rejection, @Nullable Completion completion) {
 
         int memoryBytes() {
@@ -91,31 +91,31 @@ public final class DeadLetterBacklog {
 
     /** Adds a message or placeholder. Its record, if any, must be registered as a pending dead letter. */
     void add(
-            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int share,
+            Message message, DeadLetterEvent.Reason reason, RejectionDetails rejection, long location, int portion,
             @Nullable Completion completion) {
         if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
             queue.deadLetters().deadLetter(
-                    message, reason, rejection, releaseIfTransient(location, share), share, completion);
+                    message, reason, rejection, releaseIfTransient(location, portion), portion, completion);
             return;
         }
         boolean resident = message.hasContent() && memoryBytes + message.memoryBytes() <= freeBytes();
         long stored = location;
-        int storedShare = share;
+        int storedPortion = portion;
         if (!resident && location == PagedIndex.IN_MEMORY) {
             long position = queue.journal().writeTransientNow(message);
             resident = position < 0;
             if (!resident) {
                 stored = position + PagedIndex.TRANSIENT;
-                storedShare = queue.journal().lastRecordBytes();
+                storedPortion = queue.journal().lastRecordBytes();
                 queue.journaled().addDeadLetter(DeadLetterMark.of(reason, rejection.description()), 0, stored,
-                        storedShare,
+                        storedPortion,
                         message.headerBytes(), message.bodyBytes(), QueueEntry.NEVER);
             }
         }
         if (!resident && message.hasContent()) {
             queue.counters().addPagedOut(message.memoryBytes());
         }
-        append(new WaitingDeadLetter(resident ? message : null, stored, storedShare, message.sizeBytes(),
+        append(new WaitingDeadLetter(resident ? message : null, stored, storedPortion, message.sizeBytes(),
                 message.charge(), reason, retain(rejection), completion));
     }
 
@@ -154,11 +154,11 @@ public final class DeadLetterBacklog {
         for (RecoveredMessages.RecoveredDeadLetter each : recovered) {
             ScheduledMessage entry = each.entry();
             queue.account().addUnreserved(entry.sizeBytes(), 1);
-            queue.journaled().addDeadLetter(each.mark(), entry.level(), entry.location(), entry.share(),
+            queue.journaled().addDeadLetter(each.mark(), entry.level(), entry.location(), entry.portion(),
                     entry.headerBytes(),
                     entry.bodyBytes(), entry.expiresAtMillis());
             queue.journaled().markDeadLetter(entry.location(), (position, alreadyRecorded) -> {});
-            append(new WaitingDeadLetter(null, entry.location(), entry.share(), entry.sizeBytes(), entry.charge(),
+            append(new WaitingDeadLetter(null, entry.location(), entry.portion(), entry.sizeBytes(), entry.charge(),
                     each.mark().reason(), RejectionDetails.of(each.mark().description()), null));
         }
     }
@@ -173,23 +173,23 @@ public final class DeadLetterBacklog {
     }
 
     /** Returns the position of the durable record, if there is one. */
-    private long releaseIfTransient(long location, int share) {
+    private long releaseIfTransient(long location, int portion) {
         if (!PagedIndex.isTransient(location)) {
             return location;
         }
-        queue.journal().releaseTransient(queue.journaled().completeDeadLetter(PagedIndex.position(location)), share);
+        queue.journal().releaseTransient(queue.journaled().completeDeadLetter(PagedIndex.position(location)), portion);
         return QueueEntry.NOT_JOURNALED;
     }
 
     private void sendFirst(Message message) {
         // It stays first during these calls, so that a re-entrant dead letter cannot overtake it.
         WaitingDeadLetter first = waiting.getFirst();
-        long position = releaseIfTransient(first.location, first.share);
+        long position = releaseIfTransient(first.location, first.portion);
         addMemory(-first.memoryBytes());
         annotationBytes -= first.rejection.annotationBytes();
         queue.dequeue().correctSize(message, first.sizeBytes);
         waiting.removeFirst();
-        queue.deadLetters().deadLetter(message, first.reason, first.rejection, position, first.share,
+        queue.deadLetters().deadLetter(message, first.reason, first.rejection, position, first.portion,
                 first.completion);
     }
 
@@ -197,7 +197,7 @@ public final class DeadLetterBacklog {
         WaitingDeadLetter first = waiting.removeFirst();
         long position = queue.journaled().completeDeadLetter(PagedIndex.position(first.location));
         long location = PagedIndex.isTransient(first.location) ? position + PagedIndex.TRANSIENT : position;
-        queue.dequeue().removeFromJournal(location, first.share, false, first.completion);
+        queue.dequeue().removeFromJournal(location, first.portion, false, first.completion);
         addMemory(-first.memoryBytes());
         annotationBytes -= first.rejection.annotationBytes();
         queue.dequeue().releaseAccounts(first.sizeBytes, first.charge);

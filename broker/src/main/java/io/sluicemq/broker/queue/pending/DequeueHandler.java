@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
- * journal. A dead-lettered message keeps its account share and record until it reaches its target.
+ * journal. A dead-lettered message keeps its account charge and record until it reaches its target.
  *
  * <p>Every removal passes through {@link #remove}, except that a purge discards its paged and scheduled messages in bulk.
  * The messages enqueued or recovered therefore equal the ready, scheduled and unacknowledged ones plus the
@@ -98,7 +98,7 @@ public final class DequeueHandler {
             entry.queuedMessage().charge().onRemoved(queue.loop());
         }
         releaseMemory(entry.queuedMessage());
-        removeFromJournal(entry.position(), entry.share(), recorded, completion);
+        removeFromJournal(entry.position(), entry.portion(), recorded, completion);
     }
 
     /** Returns the reason for the dead-letter events, or null if no setting dead-letters such a removal. */
@@ -132,16 +132,16 @@ public final class DequeueHandler {
     }
 
     /** Releases an incoming message that the length limit refuses, and dead-letters it if the settings say so. */
-    public void refuse(Message message, long position, int share) {
+    public void refuse(Message message, long position, int portion) {
         queue.observers().onDiscarded(message.historyId(), "refused: the queue is at its limit");
         if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX
                 && deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
             QueueEntry entry = new QueueEntry(queue, message, 0, QueueEntry.NEVER);
-            entry.setRecord(position, share);
+            entry.setRecord(position, portion);
             deadLetter(entry, DeadLetterEvent.Reason.MAX_LENGTH, null);
             queue.memory().releaseUnretained(message);
         } else {
-            releaseRejected(message, position, share, true);
+            releaseRejected(message, position, portion, true);
             if (!message.deaths().isEmpty()) { // a dead letter has no producer that could send it again
                 queue.counters().addDropped(RemovalReason.of(message.deaths().getFirst().reason()));
             }
@@ -153,7 +153,7 @@ public final class DequeueHandler {
      *
      * @param counted whether it is already counted in the queue's own account
      */
-    public void releaseRejected(Message message, long position, int share, boolean counted) {
+    public void releaseRejected(Message message, long position, int portion, boolean counted) {
         if (counted) {
             releaseAccounts(message);
         } else if (message.charge() != null) {
@@ -161,7 +161,7 @@ public final class DequeueHandler {
         }
         queue.memory().releaseUnretained(message);
         if (position != QueueEntry.NOT_JOURNALED) {
-            queue.journal().recordRemoval(position, share, null);
+            queue.journal().recordRemoval(position, portion, null);
         }
     }
 
@@ -220,19 +220,19 @@ public final class DequeueHandler {
     }
 
     /** Removes the record at a {@link PagedIndex} location, if any; see {@link #remove}. */
-    public void removeFromJournal(long location, int share, boolean recorded, @Nullable Completion completion) {
+    public void removeFromJournal(long location, int portion, boolean recorded, @Nullable Completion completion) {
         boolean isTransient = PagedIndex.isTransient(location);
         if (isTransient) {
-            queue.journal().releaseTransient(PagedIndex.position(location), share);
+            queue.journal().releaseTransient(PagedIndex.position(location), portion);
         }
         if (isTransient || location == QueueEntry.NOT_JOURNALED) {
             if (completion != null) {
                 completion.succeed(queue.loop());
             }
         } else if (recorded) {
-            queue.journal().releaseRecord(location, share, completion);
+            queue.journal().releaseRecord(location, portion, completion);
         } else {
-            queue.journal().recordRemoval(location, share, completion);
+            queue.journal().recordRemoval(location, portion, completion);
         }
     }
 
@@ -248,12 +248,12 @@ public final class DequeueHandler {
         queue.journaled().addDeadLetter(
                 DeadLetterMark.of(reason, entry.rejection().description()), queue.ready().level(message.priority()),
                 entry.position(),
-                entry.share(), message.headerBytes(), message.bodyBytes(), entry.steadyExpiryMillis());
+                entry.portion(), message.headerBytes(), message.bodyBytes(), entry.steadyExpiryMillis());
         hasDeadLettered = true;
         queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, message, reason);
         boolean recorded = entry.isCommitted() || queue.options().deadLettersAtLeastOnce(reason);
         deadLetterBacklog.add(
-                message, reason, entry.rejection(), entry.position(), entry.share(), recorded ? null : completion);
+                message, reason, entry.rejection(), entry.position(), entry.portion(), recorded ? null : completion);
         if (recorded) {
             recordDeadLetter(entry.position(), completion);
         }

@@ -48,13 +48,13 @@ public interface QueueStore {
     }
 
     /** Accepts a message that the account counts. Returns false if it was released for lack of a journal record. */
-    boolean add(Message message, long position, int share);
+    boolean add(Message message, long position, int portion);
 
     /** Returns whether a message with this delivery time, in epoch milliseconds or 0, must be scheduled. */
     boolean isEarly(long notBeforeMillis);
 
     /** Makes an accepted message ready. */
-    void append(Message message, long position, int share, long expiresAtMillis);
+    void append(Message message, long position, int portion, long expiresAtMillis);
 
     /** Like {@link #append}, for a message that is only in the journal. */
     void appendPaged(ScheduledMessage entry);

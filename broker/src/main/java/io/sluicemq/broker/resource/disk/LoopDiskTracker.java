@@ -183,7 +183,7 @@ public final class LoopDiskTracker {
                 retainedBytes(queue, topics).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
             } else {
                 long bytes = storedBytes(queue);
-                sample.add(queue.holder(), bytes + deadLetteredBytes(queue), queue.disk().sampleShareBytes(bytes));
+                sample.add(queue.holder(), bytes + deadLetteredBytes(queue), queue.disk().samplePortionBytes(bytes));
             }
         }
         connectionsUseSpace = false;

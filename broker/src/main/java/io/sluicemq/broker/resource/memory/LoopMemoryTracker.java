@@ -94,19 +94,19 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
 
     @Override
     public void retain(Message message) {
-        charge(message.isShared() ? Message.ENTRY_BYTES : message.memoryBytes());
+        charge(message.isFannedOut() ? Message.ENTRY_BYTES : message.memoryBytes());
     }
 
     @Override
     public void releaseUnretained(Message message) {
-        if (message.isShared() && message.releaseShare()) {
+        if (message.isFannedOut() && message.releaseReference()) {
             release(message.memoryBytes());
         }
     }
 
     @Override
     public void release(Message message) {
-        if (!message.isShared()) {
+        if (!message.isFannedOut()) {
             release(message.memoryBytes());
             return;
         }

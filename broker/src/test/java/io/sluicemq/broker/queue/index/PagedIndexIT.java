@@ -24,7 +24,7 @@ class PagedIndexIT {
     private static final long NEVER = Long.MAX_VALUE;
 
     private record Entry(
-            long place, int share, int headerBytes, int bodyBytes, long expiresAt, Message message) {
+            long place, int portion, int headerBytes, int bodyBytes, long expiresAt, Message message) {
 
         long sizeBytes() {
             return headerBytes + bodyBytes + Message.OVERHEAD_BYTES;
@@ -104,7 +104,7 @@ class PagedIndexIT {
         for (int i = 0; i < many; i++) {
             Entry entry = entry(random, simple);
             model.add(entry);
-            backlog.append(entry.place, entry.share, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
+            backlog.append(entry.place, entry.portion, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
                     entry.message);
         }
     }
@@ -116,7 +116,7 @@ class PagedIndexIT {
             added.addFirst(entry);
             long sequence =
                     backlog.isEmpty() ? backlog.nextSequence() : backlog.firstSequence() - 1 - random.nextInt(2);
-            backlog.prepend(sequence, entry.place, entry.share, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
+            backlog.prepend(sequence, entry.place, entry.portion, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
                     entry.message);
         }
         model.addAll(0, added);
@@ -126,9 +126,9 @@ class PagedIndexIT {
     private void takeOutAndPutBack(Random random) {
         List<Long> numbers = numbers();
         Map<Long, Entry> out = new HashMap<>();
-        int share = random.nextInt(1, 10);
+        int portion = random.nextInt(1, 10);
         for (int i = numbers.size() - 1; i >= 0; i--) {
-            if (random.nextInt(10) < share) {
+            if (random.nextInt(10) < portion) {
                 List<Entry> told = new ArrayList<>();
                 assertThat(backlog.contains(numbers.get(i))).isTrue();
                 assertThat(backlog.location(numbers.get(i))).isEqualTo(model.get(i).place);
@@ -146,7 +146,7 @@ class PagedIndexIT {
             numbers.add(at, number);
             model.add(at, entry);
             backlog.insert(
-                    number, entry.place, entry.share, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
+                    number, entry.place, entry.portion, entry.headerBytes, entry.bodyBytes, entry.expiresAt,
                     entry.message);
         }
         assertThat(numbers()).isEqualTo(numbers);
@@ -166,7 +166,7 @@ class PagedIndexIT {
             Entry entry = model.removeFirst();
             assertThat(backlog.firstPosition()).isEqualTo(PagedIndex.position(entry.place));
             assertThat(PagedIndex.isTransient(backlog.firstLocation())).isEqualTo(PagedIndex.isTransient(entry.place));
-            assertThat(backlog.firstShare()).isEqualTo(entry.share);
+            assertThat(backlog.firstPortion()).isEqualTo(entry.portion);
             assertThat(backlog.firstHeaderBytes()).isEqualTo(entry.headerBytes);
             assertThat(backlog.firstBodyBytes()).isEqualTo(entry.bodyBytes);
             assertThat(backlog.firstExpiresAt()).isEqualTo(entry.expiresAt);
@@ -205,8 +205,8 @@ class PagedIndexIT {
             long position = PagedIndex.position(entry.place);
             if (position >= Math.max(0, lowest) && position <= highest && position % 3 == 0) {
                 model.set(i, new Entry(
-                        entry.place + by, entry.share, entry.headerBytes, entry.bodyBytes, entry.expiresAt, null));
-                expected.add(List.of(position, position + by, (long) entry.share));
+                        entry.place + by, entry.portion, entry.headerBytes, entry.bodyBytes, entry.expiresAt, null));
+                expected.add(List.of(position, position + by, (long) entry.portion));
             }
         }
         List<List<Long>> moved = new ArrayList<>();
@@ -214,7 +214,7 @@ class PagedIndexIT {
                 lowest,
                 highest,
                 position -> position % 3 == 0 ? position + by : -1,
-                (from, to, share) -> moved.add(List.of(from, to, (long) share)));
+                (from, to, portion) -> moved.add(List.of(from, to, (long) portion)));
         assertThat(moved).isEqualTo(expected);
     }
 
@@ -247,7 +247,7 @@ class PagedIndexIT {
             }
 
             @Override
-            public int share() {
+            public int portion() {
                 return 1000 + asked[0] - 1;
             }
         });
@@ -303,13 +303,13 @@ class PagedIndexIT {
 
     private static PagedIndex.SequencedEntryVisitor numbered(List<Entry> entries) {
         PagedIndex.EntryVisitor collector = collector(entries);
-        return (sequence, position, share, headerBytes, bodyBytes, expiresAt, message) -> collector
-                .entry(position, share, headerBytes, bodyBytes, expiresAt, message);
+        return (sequence, position, portion, headerBytes, bodyBytes, expiresAt, message) -> collector
+                .entry(position, portion, headerBytes, bodyBytes, expiresAt, message);
     }
 
     private static PagedIndex.EntryVisitor collector(List<Entry> entries) {
-        return (position, share, headerBytes, bodyBytes, expiresAt, message) -> entries
-                .add(new Entry(position, share, headerBytes, bodyBytes, expiresAt, message));
+        return (position, portion, headerBytes, bodyBytes, expiresAt, message) -> entries
+                .add(new Entry(position, portion, headerBytes, bodyBytes, expiresAt, message));
     }
 
     private static List<Entry> decoded(PagedIndex.IndexSnapshot snapshot, int blockBytes)
@@ -334,7 +334,7 @@ class PagedIndexIT {
         int[] told = new int[1];
         try {
             IndexBlockCodec.decode(
-                    ByteBuffer.wrap(bytes), (position, share, header, body, expiresAt, message) -> told[0]++);
+                    ByteBuffer.wrap(bytes), (position, portion, header, body, expiresAt, message) -> told[0]++);
         } catch (MalformedRecordException refused) {
             assertThat(refused).hasMessageMatching(".+");
         }
@@ -356,7 +356,7 @@ class PagedIndexIT {
 
     private static boolean refused(ByteBuffer in) {
         try {
-            IndexBlockCodec.decode(in, (position, share, header, body, expiresAt, message) -> {});
+            IndexBlockCodec.decode(in, (position, portion, header, body, expiresAt, message) -> {});
             return false;
         } catch (MalformedRecordException refused) {
             return true;

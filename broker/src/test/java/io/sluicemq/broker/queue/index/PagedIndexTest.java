@@ -50,7 +50,7 @@ class PagedIndexTest {
         int[] removed = new int[1];
         backlog.removeExpired(
                 5, 0, Integer.MAX_VALUE,
-                (sequence, position, share, header, bodyBytes, expiresAt, message) -> removed[0]++);
+                (sequence, position, portion, header, bodyBytes, expiresAt, message) -> removed[0]++);
         assertThat(removed[0]).isEqualTo(102_300);
         assertThat(backlog.size()).isEqualTo(100);
         assertThat(backlog.minExpiresAt()).isEqualTo(NEVER);
@@ -68,8 +68,8 @@ class PagedIndexTest {
             remain = snapshot.encodeNext(block.clear());
             assertThat(block.flip().remaining()).isLessThan(40);
             long before = sum[0];
-            IndexBlockCodec.decode(block, (position, share, header, bodyBytes, expiresAt, message) -> {
-                assertThat(position == 1_000 + 128 * sum[0] && share == 128 && bodyBytes == 100).isTrue();
+            IndexBlockCodec.decode(block, (position, portion, header, bodyBytes, expiresAt, message) -> {
+                assertThat(position == 1_000 + 128 * sum[0] && portion == 128 && bodyBytes == 100).isTrue();
                 sum[0]++;
             });
             assertThat(sum[0] - before).isEqualTo(Math.min(MAX_EXAMINED_PER_BLOCK, 3_000_000 - before));
@@ -90,7 +90,7 @@ class PagedIndexTest {
         List<Long> positions = new ArrayList<>();
         for (blocks.flip(); blocks.hasRemaining();) {
             IndexBlockCodec.decode(blocks,
-                    (position, share, header, bodyBytes, expiresAt, message) -> positions.add(position));
+                    (position, portion, header, bodyBytes, expiresAt, message) -> positions.add(position));
         }
         assertThat(positions).containsExactly(80L);
     }
@@ -105,7 +105,7 @@ class PagedIndexTest {
         assertThat(backlog.snapshot().encodeNext(block)).isFalse();
         List<Long> positions = new ArrayList<>();
         IndexBlockCodec.decode(block.flip(),
-                (position, share, header, bodyBytes, expiresAt, message) -> positions.add(position));
+                (position, portion, header, bodyBytes, expiresAt, message) -> positions.add(position));
         assertThat(positions).containsExactly(80L, 96L, 88L);
     }
 
@@ -148,7 +148,7 @@ class PagedIndexTest {
     void shouldRejectAGroupLargerThanItsBlock() {
         byte[] bytes = HexFormat.of().parseHex("02000000" + "0c" + "02" + "01" + "01" + "01");
         assertThatThrownBy(() -> IndexBlockCodec.decode(
-                ByteBuffer.wrap(bytes), (position, share, header, bodyBytes, expiresAt, message) -> {}))
+                ByteBuffer.wrap(bytes), (position, portion, header, bodyBytes, expiresAt, message) -> {}))
                 .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("invalid index block group: 3 entries, 2 remaining");
     }

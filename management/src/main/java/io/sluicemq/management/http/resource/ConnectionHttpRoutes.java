@@ -251,7 +251,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("messages_unconfirmed", channel.parkedMessages())
                 .put("parked_bytes", channel.parkedBytes())
                 .put("prefetch_count", channel.prefetch())
-                .put("global_prefetch_count", channel.sharedPrefetch())
+                .put("global_prefetch_count", channel.channelPrefetch())
                 .put("confirm", channel.confirms())
                 .put("transactional", channel.transactional());
         json.putObject("connection_details")

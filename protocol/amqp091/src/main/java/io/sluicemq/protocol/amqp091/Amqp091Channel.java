@@ -84,7 +84,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
                 consumeHandler.consumerCount(),
                 consumeHandler.unackedCount(),
                 consumeHandler.prefetch(),
-                consumeHandler.sharedPrefetch(),
+                consumeHandler.channelPrefetch(),
                 publishHandler.confirming(),
                 transaction != null,
                 producer.parkedMessages(),

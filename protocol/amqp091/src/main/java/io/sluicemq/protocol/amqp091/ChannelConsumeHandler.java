@@ -87,7 +87,7 @@ final class ChannelConsumeHandler {
     }
 
     /** Returns the prefetch limit shared by all consumers; 0 means unlimited. */
-    int sharedPrefetch() {
+    int channelPrefetch() {
         return limiter.limit();
     }
 
@@ -135,7 +135,7 @@ final class ChannelConsumeHandler {
         }
         boolean settled = method.noAck() || arguments.browse();
         boolean shared = !settled && (limiter.limited() || connection.peer().qpidJms());
-        CreditMode credit = arguments.autoClose() ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE;
+        CreditMode credit = arguments.autoClose() ? CreditMode.LIMIT : shared ? CreditMode.POOLED : CreditMode.NONE;
         ChannelConsumer consumer = new ChannelConsumer(this, tag, credit, arguments.browse(), method.noAck());
         ConsumerSpec spec = new ConsumerSpec(
                 queue,
@@ -263,7 +263,7 @@ final class ChannelConsumeHandler {
 
     /** Qpid JMS raises a prefetch that it has used up by one for each {@code receive}. */
     boolean isPulling() {
-        return connection.peer().qpidJms() && sharedPrefetch() == unackedCount() + 1;
+        return connection.peer().qpidJms() && channelPrefetch() == unackedCount() + 1;
     }
 
     boolean isTransacted() {

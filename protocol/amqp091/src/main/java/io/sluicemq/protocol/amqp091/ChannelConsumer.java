@@ -49,8 +49,8 @@ final class ChannelConsumer implements ConsumerTarget {
         return tag;
     }
 
-    boolean sharedCredit() {
-        return credit == CreditMode.SHARED;
+    boolean pooledCredit() {
+        return credit == CreditMode.POOLED;
     }
 
     boolean browses() {
@@ -153,7 +153,7 @@ final class ChannelConsumer implements ConsumerTarget {
     /** As in RabbitMQ, the consumer of a stream must limit its prefetch and acknowledge. */
     @Override
     public @Nullable BrokerError checkStream(ConsumerSpec spec, String virtualHost) {
-        if (!browses && consumeHandler.prefetch() == 0 && consumeHandler.sharedPrefetch() == 0) {
+        if (!browses && consumeHandler.prefetch() == 0 && consumeHandler.channelPrefetch() == 0) {
             return new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, spec.queue(), virtualHost, "prefetch-count",
                     "consumer prefetch count is not set for a stream; call basic.qos first");
         }

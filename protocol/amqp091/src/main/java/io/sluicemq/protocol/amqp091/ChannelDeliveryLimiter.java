@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * Limits a channel's deliveries by the shared prefetch limit (global basic.qos, with RabbitMQ's semantics) and by the
  * client's channel.flow.
  *
- * <p>Consumers that subscribed under a limit share a {@link SharedCreditPool}. A delivery that cannot be sent
+ * <p>Consumers that subscribed under a limit share a {@link ChannelCreditPool}. A delivery that cannot be sent
  * is queued in order. This happens if its consumer predates the limit, the limit was lowered, the flow was stopped
  * while it was in flight, or the connection is unwritable.
  *
@@ -52,7 +52,7 @@ final class ChannelDeliveryLimiter {
     private int unacked;
 
     /** Null until a consumer shares the limit, and once the channel is released. */
-    private @Nullable SharedCreditPool pool;
+    private @Nullable ChannelCreditPool pool;
 
     private PauseState applied = PauseState.OPEN;
 
@@ -91,7 +91,7 @@ final class ChannelDeliveryLimiter {
     // ---- deliveries
 
     void offer(ChannelConsumer consumer, Delivery delivery) {
-        if (pool != null && consumer.sharedCredit()) {
+        if (pool != null && consumer.pooledCredit()) {
             pool.onUsed(consumer);
         }
         offerAgain(consumer, delivery);
@@ -190,8 +190,8 @@ final class ChannelDeliveryLimiter {
     }
 
     void onSubscribed(ChannelConsumer consumer) {
-        if (consumer.sharedCredit()) {
-            pool = pool == null ? new SharedCreditPool(this) : pool;
+        if (consumer.pooledCredit()) {
+            pool = pool == null ? new ChannelCreditPool(this) : pool;
             pool.add(consumer);
         }
         dispatch();
@@ -201,7 +201,7 @@ final class ChannelDeliveryLimiter {
     private void pause(ChannelConsumer consumer) {
         consumer.pause(switch (applied) {
             case OPEN -> ConsumerHandle.PauseReason.NONE;
-            case FULL -> consumer.sharedCredit() ? ConsumerHandle.PauseReason.NONE : ConsumerHandle.PauseReason.FULL;
+            case FULL -> consumer.pooledCredit() ? ConsumerHandle.PauseReason.NONE : ConsumerHandle.PauseReason.FULL;
             case STOPPED -> ConsumerHandle.PauseReason.REQUESTED;
             case CLIENT_BUFFER_FULL ->
                 consumer.browses() ? ConsumerHandle.PauseReason.REQUESTED : ConsumerHandle.PauseReason.BUFFER_FULL;
@@ -252,7 +252,7 @@ final class ChannelDeliveryLimiter {
 
     /** Returns the consumer's pending deliveries to their queue and redistributes its credit. */
     void removeConsumer(ChannelConsumer consumer, Amqp091Connection connection) {
-        if (pool != null && consumer.sharedCredit()) {
+        if (pool != null && consumer.pooledCredit()) {
             pool.remove(consumer);
         }
         pendingSettled.stream().filter(each -> each.consumer == consumer).forEach(PendingDelivery::release);

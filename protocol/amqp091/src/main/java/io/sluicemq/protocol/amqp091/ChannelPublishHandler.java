@@ -210,7 +210,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     private void publish(Message message, StoredBody stored) {
         if (mandatory && channel.transaction() == null && isReply(message)) {
             // Only the requester's event loop knows whether the reply consumer still exists.
-            StoredBody held = stored.share();
+            StoredBody held = stored.newReference();
             connection.session().consumers().findReplyAddress(
                     message.routingKey(), channel.<Boolean>request(MethodId.BASIC_PUBLISH, open -> {
                         if (open) {

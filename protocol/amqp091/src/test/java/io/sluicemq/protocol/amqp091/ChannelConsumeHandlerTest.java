@@ -56,7 +56,7 @@ class ChannelConsumeHandlerTest {
         assertThat(spec.settled()).isFalse();
         assertThat(spec.exclusive()).isTrue();
         assertThat(spec.prefetch()).isEqualTo(7);
-        assertThat(spec.sharedCredit()).isFalse();
+        assertThat(spec.pooledCredit()).isFalse();
         assertThat(spec.priority()).isEqualTo(5);
         assertThat(spec.arguments()).containsEntry("x-priority", 5);
         peer.expectNothing();

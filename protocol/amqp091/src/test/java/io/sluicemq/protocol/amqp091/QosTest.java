@@ -76,7 +76,7 @@ class QosTest {
         assertThat(consume("b").spec.prefetch()).isZero();
         qos(5, false);
         assertThat(consume("c", false, true).spec.prefetch()).as("without acks").isZero();
-        assertThat(broker.consumers.values()).noneMatch(each -> each.spec.sharedCredit());
+        assertThat(broker.consumers.values()).noneMatch(each -> each.spec.pooledCredit());
     }
 
     @Test
@@ -85,8 +85,8 @@ class QosTest {
         StubBrokerSession.FakeConsumer a = consume("a");
         StubBrokerSession.FakeConsumer b = consume("b");
         StubBrokerSession.FakeConsumer free = consume("free", false, true);
-        assertThat(a.spec.sharedCredit()).isTrue();
-        assertThat(free.spec.sharedCredit()).isFalse();
+        assertThat(a.spec.pooledCredit()).isTrue();
+        assertThat(free.spec.pooledCredit()).isFalse();
 
         wantsCredit(a);
         assertThat(a.granted).isEqualTo(4);
@@ -236,7 +236,7 @@ class QosTest {
         peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, Amqp091TestPeer.product("qpid"));
         qos(1, false);
         StubBrokerSession.FakeConsumer a = consume("a");
-        assertThat(a.spec.sharedCredit()).isTrue();
+        assertThat(a.spec.pooledCredit()).isTrue();
         assertThat(a.spec.prefetch()).isZero();
         wantsCredit(a);
         a.deliver("1");

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class ConsumerDispositionHandler {
 
     /** Each message of a range receives a copy of the annotations, so the messages share this many bytes. */
-    private static final int SHARED_ANNOTATION_BYTES = 32 << 10;
+    private static final int CACHED_ANNOTATION_BYTES = 32 << 10;
 
     /** The size of the annotations that a range of any length may have. */
     private static final int MIN_ANNOTATION_BYTES = 256;
@@ -123,7 +123,7 @@ final class ConsumerDispositionHandler {
         }
         byte[] encoded = link.connection().performatives().encode(annotations);
         long messages = 1 + (range.hasLast() ? Integer.toUnsignedLong((int) (range.getLast() - range.getFirst())) : 0);
-        long limit = Math.max(MIN_ANNOTATION_BYTES, SHARED_ANNOTATION_BYTES / messages);
+        long limit = Math.max(MIN_ANNOTATION_BYTES, CACHED_ANNOTATION_BYTES / messages);
         if (encoded.length > limit) {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED,
                     "the annotations have " + encoded.length + " bytes, but the limit is " + limit);

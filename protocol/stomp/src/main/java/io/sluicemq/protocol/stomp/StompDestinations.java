@@ -53,7 +53,7 @@ final class StompDestinations {
     }
 
     /** Passes on a destination under the name that all connections know, after creating a temporary one. */
-    void toShared(StompDestination destination, StompRequest request, Consumer<StompDestination> next) {
+    void toGlobal(StompDestination destination, StompRequest request, Consumer<StompDestination> next) {
         if (!destination.isTemporary() || temporary.containsKey(destination)) {
             next.accept(temporary.getOrDefault(destination, destination));
             return;
@@ -95,7 +95,7 @@ final class StompDestinations {
         if (DestinationSyntax.isWildcard(destination.name())) {
             throw StompException.unsupported("sending to a wildcard destination");
         }
-        toShared(destination, request, shared -> declare(shared, frame, request, () -> addresses.openRoute(
+        toGlobal(destination, request, shared -> declare(shared, frame, request, () -> addresses.openRoute(
                 toBroker(shared), connection.settings.autoCreateQueues(), request.then(next, error -> {
                     // A requester that has disconnected must not end the connection of its responder.
                     if (shared.isRemote() && error instanceof BrokerError.NotFound && request.receipt() == null
@@ -155,7 +155,7 @@ final class StompDestinations {
         StompDestination named = destination.isTopicPattern()
                 ? new StompDestination(Kind.TOPIC, DestinationSyntax.toBindingKey(destination.name()), null)
                 : destination;
-        toShared(named, request, shared -> declare(shared, frame, request, () -> addresses.openSource(
+        toGlobal(named, request, shared -> declare(shared, frame, request, () -> addresses.openSource(
                 toBroker(shared), connection.settings.autoCreateQueues(), request.<@Nullable String>then(queue -> {
                     if (queue != null) {
                         next.accept(new JmsSourceResolver.Source(queue, false, selector, false));

@@ -69,7 +69,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     void send(StompFrame frame, @Nullable StompTransaction transaction, StompRequest request) {
         StompDestination replyTo = StompDestination.parse(frame.headers().getOrDefault("reply-to", ""));
         if (replyTo.isTemporary()) {
-            destinations.toShared(replyTo, request, shared -> {
+            destinations.toGlobal(replyTo, request, shared -> {
                 frame.headers().put("reply-to", shared.toString());
                 subscriptions.subscribeImplicitly(replyTo, request, () -> send(frame, transaction, request));
             });
@@ -118,7 +118,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     /** A waiting body in the journal counts like one in memory, so that the backlog cannot fill the disk. */
     private void enqueue(Message message, StompFrame frame, @Nullable StompTransaction transaction,
             Completion completion) {
-        StoredBody body = frame.stored().share();
+        StoredBody body = frame.stored().newReference();
         queuedBodies.add(body);
         completion.addPending();
         backlog.enqueue(new Step(Math.max(frame.sizeBytes(), body.length()), () -> {

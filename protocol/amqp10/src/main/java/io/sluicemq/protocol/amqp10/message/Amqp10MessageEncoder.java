@@ -7,7 +7,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.session.OutputHold;
-import io.sluicemq.base.SharedArrayCache;
+import io.sluicemq.base.WeakArrayCache;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +36,7 @@ public final class Amqp10MessageEncoder {
     /** Describes an array with all sections of a converted message except the header section. */
     private record ConvertedLayout(int priority, int bodyFrom, int length) {}
 
-    private static final SharedArrayCache<Message, ConvertedLayout> CONVERTED = new SharedArrayCache<>();
+    private static final WeakArrayCache<Message, ConvertedLayout> CONVERTED = new WeakArrayCache<>();
 
     private final Amqp10ValueWriter prefix = new Amqp10ValueWriter(HEADER_BYTES);
     private byte[] head = NO_BYTES;
@@ -120,9 +120,9 @@ public final class Amqp10MessageEncoder {
 
     private void otherFormat(Delivery delivery, Message message, long nowMillis) {
         boolean large = message.chunks() == null && message.bodyBytes() >= OutputHold.MIN_BYTES;
-        byte[] shared = large ? CONVERTED.get(message) : null;
-        if (shared != null) {
-            useShared(delivery, shared, nowMillis);
+        byte[] cached = large ? CONVERTED.get(message) : null;
+        if (cached != null) {
+            useCached(delivery, cached, nowMillis);
             return;
         }
         PortableMessage portable = message.format().toPortable(message);
@@ -130,7 +130,7 @@ public final class Amqp10MessageEncoder {
         boolean typed = portable.body() instanceof PortableMessage.Body.Fields
                 || portable.body() instanceof PortableMessage.Body.Elements;
         if (large && typed) {
-            useShared(delivery, convertShared(message, portable, priority), nowMillis);
+            useCached(delivery, convertCached(message, portable, priority), nowMillis);
             return;
         }
         header(delivery, priority, nowMillis);
@@ -149,16 +149,16 @@ public final class Amqp10MessageEncoder {
     }
 
     /** A typed body must be encoded again, so all consumers of a large one share the result. */
-    private static byte[] convertShared(Message message, PortableMessage portable, int priority) {
+    private static byte[] convertCached(Message message, PortableMessage portable, int priority) {
         // The margin usually saves the writer from doubling its array.
         Amqp10ValueWriter out = new Amqp10ValueWriter(message.sizeBytes() + OutputHold.MIN_BYTES / 8);
         PortableToAmqp10Converter.writeBeforeBody(out, portable, message);
         int bodyStart = out.length();
         PortableToAmqp10Converter.writeBody(out, portable);
-        return CONVERTED.share(message, out.bytes(), new ConvertedLayout(priority, bodyStart, out.length()));
+        return CONVERTED.putIfAbsent(message, out.bytes(), new ConvertedLayout(priority, bodyStart, out.length()));
     }
 
-    private void useShared(Delivery delivery, byte[] sections, long nowMillis) {
+    private void useCached(Delivery delivery, byte[] sections, long nowMillis) {
         ConvertedLayout layout = CONVERTED.metadataOf(sections);
         header(delivery, layout.priority(), nowMillis);
         head = sections;

@@ -446,7 +446,7 @@ public final class Amqp10MessageParser {
         try {
             return ownBody == null
                     ? new Amqp10MessageParser().read(own, 0, own.length)
-                    : new Amqp10MessageParser().read(own, own.length, ownBody, stored.share(), unwrapped);
+                    : new Amqp10MessageParser().read(own, own.length, ownBody, stored.newReference(), unwrapped);
         } catch (MalformedMessageException e) {
             throw new IllegalStateException("failed to parse the copy of a valid message", e);
         }

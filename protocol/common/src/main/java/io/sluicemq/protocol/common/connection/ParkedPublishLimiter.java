@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * other channels working. A slice ends only when more publishes are parked. Normal reading resumes at half the soft
  * limit.
  *
- * <p>If the pause would delay {@linkplain #isShared other traffic}, the address can also choose to reject the further blocked
+ * <p>If the pause would delay {@linkplain #hasOtherTraffic other traffic}, the address can also choose to reject the further blocked
  * publishes of a producer that cannot be stopped. Nothing more is parked, so the current slice does not end.
  *
  * <p>During an alarm, reading also pauses for input that the broker cannot park: a body that would exceed the limit,
@@ -86,7 +86,7 @@ public final class ParkedPublishLimiter {
     /** Whether a publish has moved to the journal since none was parked. */
     private boolean usesDisk;
     /** Whether the connection has had other traffic since none was parked. */
-    private boolean shared;
+    private boolean otherTraffic;
 
     /** The bytes that the broker has accepted in spite of the current alarm. */
     private long acceptedBytes;
@@ -109,8 +109,8 @@ public final class ParkedPublishLimiter {
     }
 
     /** Returns whether a read pause would delay a consumer, or a producer or a destination that is not blocked. */
-    public boolean isShared() {
-        if (shared || connection.consumes()) {
+    public boolean hasOtherTraffic() {
+        if (otherTraffic || connection.consumes()) {
             return true;
         }
         long blocked = producers.stream().filter(ParkingProducer::isOpen).count();
@@ -119,7 +119,7 @@ public final class ParkedPublishLimiter {
 
     /** Records that a publish has overtaken the parked publishes of its producer. */
     void onOvertaken() {
-        shared = true;
+        otherTraffic = true;
     }
 
     private void updateFlows() {
@@ -142,13 +142,13 @@ public final class ParkedPublishLimiter {
         if (!rejects(reason)) {
             return null;
         }
-        shared = true;
+        otherTraffic = true;
         report(LogEvent.PRODUCER_CLOSED, "Rejected a publish of blocked " + producer.description(), reason);
         return limitError(reason);
     }
 
     private boolean rejects(BlockedReason reason) {
-        return reason.action() == UncooperativeProducerAction.REJECT && isShared();
+        return reason.action() == UncooperativeProducerAction.REJECT && hasOtherTraffic();
     }
 
     private static BrokerError limitError(BlockedReason reason) {
@@ -248,7 +248,7 @@ public final class ParkedPublishLimiter {
             producer.onParkedDrained();
         }
         if (isEmpty()) {
-            shared = false;
+            otherTraffic = false;
             connection.continueCloseLater();
         }
     }
@@ -263,7 +263,7 @@ public final class ParkedPublishLimiter {
         ProducerOperations broker = connection.session().producers();
         if (broker.isResourceAlarmActive()) {
             pauseWhile(() -> bodyBytes > softLimit() - bytes - broker.transactionBytes()
-                    && !broker.canParkOnDisk(bodyBytes) && !isShared()
+                    && !broker.canParkOnDisk(bodyBytes) && !hasOtherTraffic()
                     && broker.isUnderAlarm(exchange, routingKey, persistent));
         }
     }

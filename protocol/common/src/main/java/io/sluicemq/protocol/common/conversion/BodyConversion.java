@@ -14,7 +14,7 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SharedResults;
+import io.sluicemq.base.InFlightResults;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -38,7 +38,7 @@ public final class BodyConversion implements BodyReader.Listener {
     /** The memory per byte of a value that needs a larger window, which decodes to an object per nested value. */
     private static final int EXPANSION = 64;
 
-    private static final SharedResults<Key, Result> RESULTS = new SharedResults<>();
+    private static final InFlightResults<Key, Result> RESULTS = new InFlightResults<>();
 
     /** @param body the chunks or the array */
     private record Key(Object body, BodyCodec target, long maxBytes, @Nullable String skipReason) {}

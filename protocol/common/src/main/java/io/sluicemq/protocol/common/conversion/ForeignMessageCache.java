@@ -4,7 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.OutputHold;
-import io.sluicemq.base.SharedArrayCache;
+import io.sluicemq.base.WeakArrayCache;
 import java.util.function.BiFunction;
 
 /**
@@ -19,7 +19,7 @@ public final class ForeignMessageCache<H> {
 
     private record Layout<H>(H header, int from, int length) {}
 
-    private final SharedArrayCache<Message, Layout<H>> bodies = new SharedArrayCache<>();
+    private final WeakArrayCache<Message, Layout<H>> bodies = new WeakArrayCache<>();
     private final BiFunction<Message, PortableMessage, Converted<H>> converter;
 
     public ForeignMessageCache(BiFunction<Message, PortableMessage, Converted<H>> converter) {
@@ -28,16 +28,16 @@ public final class ForeignMessageCache<H> {
 
     public Converted<H> convert(Message message) {
         boolean large = message.chunks() == null && message.bodyBytes() >= OutputHold.MIN_BYTES;
-        byte[] shared = large ? bodies.get(message) : null;
-        if (shared == null) {
+        byte[] cached = large ? bodies.get(message) : null;
+        if (cached == null) {
             Converted<H> converted = converter.apply(message, message.format().toPortable(message));
             Body.Data body = converted.body();
             if (!large || body.length() == 0 || body.bytes() == message.body()) {
                 return converted;
             }
-            shared = bodies.share(message, body.bytes(), new Layout<>(converted.header(), body.from(), body.length()));
+            cached = bodies.putIfAbsent(message, body.bytes(), new Layout<>(converted.header(), body.from(), body.length()));
         }
-        Layout<H> layout = bodies.metadataOf(shared);
-        return new Converted<>(layout.header(), new Body.Data(shared, layout.from(), layout.length()));
+        Layout<H> layout = bodies.metadataOf(cached);
+        return new Converted<>(layout.header(), new Body.Data(cached, layout.from(), layout.length()));
     }
 }

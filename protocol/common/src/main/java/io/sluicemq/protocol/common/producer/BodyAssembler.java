@@ -50,7 +50,7 @@ public final class BodyAssembler {
     /** Moving fewer bytes to the journal would save no memory. */
     private static final int MIN_SPILL_BYTES = 2048;
 
-    private static final long MAX_SHARED_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long MAX_WAIT_WITH_OTHER_TRAFFIC_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final byte[] NO_BYTES = {};
 
     private final ProtocolConnection connection;
@@ -193,9 +193,9 @@ public final class BodyAssembler {
     /** Other producers, and the acknowledgements that would free the disk, must not wait behind the body forever. */
     private void awaitDiskSpace(String reason) {
         connection.inbound().onJournalFull(reason);
-        if (diskTimeout == null && connection.parkedPublishes().isShared()) {
+        if (diskTimeout == null && connection.parkedPublishes().hasOtherTraffic()) {
             diskTimeout = connection.loop().schedule(
-                    MAX_SHARED_WAIT_NANOS, () -> fail("cannot store the message body: " + reason));
+                    MAX_WAIT_WITH_OTHER_TRAFFIC_NANOS, () -> fail("cannot store the message body: " + reason));
         }
     }
 

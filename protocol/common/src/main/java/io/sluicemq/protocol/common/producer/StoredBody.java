@@ -43,7 +43,7 @@ public final class StoredBody {
     }
 
     /** Returns a further reference, which is released separately. This one must not be released yet. */
-    public StoredBody share() {
+    public StoredBody newReference() {
         return chunks != null && chunks.retain() ? new StoredBody(chunks, prefix) : this;
     }
 

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Counts the queues that hold one message, and lets them page it out to a single record. Used by all their loops. */
-public final class SharedMessageState extends RefCount {
+public final class FanOutState extends RefCount {
 
     private record PagedRecord(long position, int payloadBytes) {}
 
@@ -19,7 +19,7 @@ public final class SharedMessageState extends RefCount {
     /** The race on this field is benign: the value is immutable, and a loop that misses it writes another record. */
     private @Nullable PagedRecord paged;
 
-    public SharedMessageState(QueueProxy[] targets) {
+    public FanOutState(QueueProxy[] targets) {
         super(targets.length);
         this.recipients = targets;
     }
@@ -45,7 +45,7 @@ public final class SharedMessageState extends RefCount {
             return journal.pageOut(message, queueId, retries);
         }
         long[] queueIds = Arrays.stream(targets).mapToLong(target -> target.queue().id()).toArray();
-        long position = journal.pageOutShared(message, queueIds, retries);
+        long position = journal.pageOutForAll(message, queueIds, retries);
         if (position >= 0) {
             paged = new PagedRecord(position, journal.lastLength());
         }

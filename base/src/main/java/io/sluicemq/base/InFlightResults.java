@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * Lets concurrent users share the result of one asynchronous task per key. The task and its result exist from the first
  * {@link #acquire} until the last release. Thread-safe.
  */
-public final class SharedResults<K, V> {
+public final class InFlightResults<K, V> {
 
     private final Map<K, Entry> entries = new HashMap<>();
 

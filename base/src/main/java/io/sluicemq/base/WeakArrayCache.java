@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param <K> the key
  * @param <M> immutable metadata, which must not refer to the key or the array
  */
-public final class SharedArrayCache<K, M> {
+public final class WeakArrayCache<K, M> {
 
     private final Map<K, WeakReference<byte[]>> arrays = new WeakHashMap<>();
     private final WeakHashMap<Object, M> metadata = new WeakHashMap<>();
@@ -25,7 +25,7 @@ public final class SharedArrayCache<K, M> {
     }
 
     /** Adds a new array unless the key already has one; returns the array to use. */
-    public synchronized byte[] share(K key, byte[] array, M description) {
+    public synchronized byte[] putIfAbsent(K key, byte[] array, M description) {
         byte[] existing = get(key);
         if (existing != null) {
             return existing;

@@ -3,7 +3,7 @@ package io.sluicemq.bridge;
 import java.util.concurrent.TimeUnit;
 
 /** Divides a connection's budget for bytes in flight among the links that have recently received a message. */
-final class SharedReceiveWindow {
+final class ConnectionReceiveWindow {
 
     private static final long CONNECTION_BYTES = 16 << 20;
     private static final long LINK_BYTES = 4 << 20;

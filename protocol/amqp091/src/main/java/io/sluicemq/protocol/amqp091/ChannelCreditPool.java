@@ -14,7 +14,7 @@ import java.util.Set;
  * when another consumer needs it. A queue on the same loop may re-enter this class from any grant or recall.
  */
 @LoopOwned
-final class SharedCreditPool {
+final class ChannelCreditPool {
 
     /** The credit granted at a time when there is no limit, in messages. */
     private static final int UNLIMITED_GRANT = 1000;
@@ -30,7 +30,7 @@ final class SharedCreditPool {
     private int granted;
     private boolean recalling;
 
-    SharedCreditPool(ChannelDeliveryLimiter limiter) {
+    ChannelCreditPool(ChannelDeliveryLimiter limiter) {
         this.limiter = limiter;
     }
 
