@@ -62,7 +62,8 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         } else {
             here.crossLoop().onSent(home.loop(), message.memoryBytes());
             here.loop().send(
-                    home.loop(), new EnqueueTask(this, here, message, position, portion, reserved, completion, producer));
+                    home.loop(),
+                    new EnqueueTask(this, here, message, position, portion, reserved, completion, producer));
         }
     }
 

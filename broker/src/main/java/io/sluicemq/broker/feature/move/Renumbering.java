@@ -111,7 +111,8 @@ final class Renumbering {
     }
 
     private XaRecord.Send send(XaRecord.Send send) {
-        return new XaRecord.Send(positions.require(send.position()), send.portion(), send.headerBytes(), send.bodyBytes(),
+        return new XaRecord.Send(positions.require(send.position()), send.portion(), send.headerBytes(),
+                send.bodyBytes(),
                 send.priority(), send.ttlMillis(), send.notBeforeMillis());
     }
 

@@ -34,7 +34,8 @@ public final class RecoveredHolds {
         if (hold != null && record.committed()) {
             for (PreparedSend each : hold.sends) {
                 XaRecord.Send send = each.toRecord();
-                queue.onPublished(send.position(), send.portion(), send.headerBytes(), send.bodyBytes(), send.priority(),
+                queue.onPublished(send.position(), send.portion(), send.headerBytes(), send.bodyBytes(),
+                        send.priority(),
                         record.timeMillis(), send.ttlMillis(), send.notBeforeMillis());
                 queue.markPossibleDuplicate(send.position());
             }

@@ -331,8 +331,9 @@ public class RecoveredMessages {
                 sequence++;
             }
             sequence = sequence > block.lastSequence() ? Math.max(sequence, index.nextSequence()) : sequence;
-            numbered.add(new IndexEntry(sequence++, each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
-                    each.expiresAtMillis()));
+            numbered.add(
+                    new IndexEntry(sequence++, each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
+                            each.expiresAtMillis()));
         }
         return numbered;
     }

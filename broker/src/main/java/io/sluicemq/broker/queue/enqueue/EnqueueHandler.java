@@ -241,7 +241,8 @@ public final class EnqueueHandler {
     private void onAppended(Message message, int level, long sequence) {
         queue.consumers().onAppended(queue, message, level, sequence);
         // A fan-out would decode the IDs once for each of its queues.
-        queue.search().onAppended(message, level, sequence, !queue.consumers().hasUnfiltered() && !message.isFannedOut());
+        queue.search().onAppended(message, level, sequence,
+                !queue.consumers().hasUnfiltered() && !message.isFannedOut());
     }
 
     void onDue(ScheduledMessage entry) {

@@ -256,7 +256,8 @@ public final class PagedIndex {
     public void insertAll(List<IndexEntry> entries) {
         if (entries.isEmpty() || firstInMemory(entries.getFirst().sequence()) <= entries.getLast().sequence()) {
             entries.forEach(
-                    each -> insert(each.sequence(), each.location(), each.portion(), each.headerBytes(), each.bodyBytes(),
+                    each -> insert(each.sequence(), each.location(), each.portion(), each.headerBytes(),
+                            each.bodyBytes(),
                             each.expiresAtMillis(), null));
             return;
         }
@@ -302,7 +303,8 @@ public final class PagedIndex {
 
     /** Appends an entry with the next sequence number. */
     public void append(
-            long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis, @Nullable Message message) {
+            long location, int portion, int headerBytes, int bodyBytes, long expiresAtMillis,
+            @Nullable Message message) {
         append(nextSequence, location, portion, headerBytes, bodyBytes, expiresAtMillis, message);
     }
 

@@ -93,7 +93,8 @@ public final class PagedMessageRemover {
 
     /** Returns the earliest expiry in epoch milliseconds; {@link Long#MAX_VALUE} if none or expiry is suspended. */
     public long nextExpiry() {
-        if ((pass != null && pass.loading) || queue.observers().isBehind() || queue.dequeue().deadLetterBacklog().size() > 0
+        if ((pass != null && pass.loading) || queue.observers().isBehind()
+                || queue.dequeue().deadLetterBacklog().size() > 0
                 || queue.deadLetters().hasBlockedDeadLetters()) {
             return QueueEntry.NEVER;
         }

@@ -41,7 +41,8 @@ public final class DeadLetterBacklog {
      * @param location its {@link PagedIndex} location when it was added
      */
     public record WaitingDeadLetter(
-            @Nullable Message message, long location, int portion, int sizeBytes, @Nullable MessageCapacityCharge charge,
+            @Nullable Message message, long location, int portion, int sizeBytes,
+            @Nullable MessageCapacityCharge charge,
             DeadLetterEvent.Reason reason, RejectionDetails rejection, @Nullable Completion completion) {
 
         int memoryBytes() {

@@ -186,14 +186,14 @@ public final class UpgradeCampaign implements Callable<Integer> {
         }
 
         private void useCurrentPortsInCatalogs() throws IOException {
-            Pattern address = Pattern.compile("127\\.0\\.0\\.1:(\\d+)");
+            Pattern address = Pattern.compile("\"port\":(\\d+)");
             for (String node : nodes) {
                 Path file = processes.data(node).resolve("catalog.json");
                 String text = Files.readString(file);
                 int lowest = address.matcher(text).results().mapToInt(each -> Integer.parseInt(each.group(1))).min()
                         .orElseThrow();
                 Files.writeString(file, address.matcher(text).replaceAll(
-                        each -> "127.0.0.1:" + (Integer.parseInt(each.group(1)) - lowest + processes.port(SINGLE))));
+                        each -> "\"port\":" + (Integer.parseInt(each.group(1)) - lowest + processes.port(SINGLE))));
             }
         }
 

@@ -35,7 +35,8 @@ public final class ForeignMessageCache<H> {
             if (!large || body.length() == 0 || body.bytes() == message.body()) {
                 return converted;
             }
-            cached = bodies.putIfAbsent(message, body.bytes(), new Layout<>(converted.header(), body.from(), body.length()));
+            cached = bodies.putIfAbsent(message, body.bytes(),
+                    new Layout<>(converted.header(), body.from(), body.length()));
         }
         Layout<H> layout = bodies.metadataOf(cached);
         return new Converted<>(layout.header(), new Body.Data(cached, layout.from(), layout.length()));
