@@ -208,6 +208,7 @@ class MessageHistoryTest {
         client.declaresDurable("work", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "q"));
         send("work", "a", "b");
         client.settles(client.gets("work"), Outcome.REJECTED);
+        broker.advanceMillis(1); // only the time orders a dead letter and a replay of the same message
 
         assertThat(replayed("work", query("", "rejected"))).containsExactly("a");
         assertThat(steps(trace("a"))).containsExactly("sent", "enqueued work", "delivered work",
