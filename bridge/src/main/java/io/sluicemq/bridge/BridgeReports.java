@@ -9,6 +9,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import java.util.ArrayList;
@@ -90,7 +91,7 @@ final class BridgeReports {
     }
 
     private static boolean isLinkable(QueueDescriptor queue) {
-        return queue.owner().isEmpty() && !queue.spec().isStream()
+        return queue.owner().isEmpty() && queue.spec().kind().allows(QueueOperation.TRANSFER)
                 && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
                 && queue.spec().routingType() == RoutingType.ANYCAST;
     }

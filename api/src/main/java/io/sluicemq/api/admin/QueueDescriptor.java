@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionQueueName;
@@ -26,7 +27,8 @@ public record QueueDescriptor(
 
     /** Includes the subscriptions to advisories, which client libraries open by themselves. */
     public boolean isInternal() {
-        return kind == Ownership.Kind.INTERNAL || (spec.exclusive() && ServiceNames.isEventTopic(spec.address()));
+        return spec.kind().visibility() != QueueKind.Visibility.LISTED
+                || (spec.exclusive() && ServiceNames.isEventTopic(spec.address()));
     }
 
     /** Returns the client ID of a subscription or of a queue's owner, or null. */

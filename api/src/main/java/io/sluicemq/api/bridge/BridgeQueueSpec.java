@@ -35,7 +35,7 @@ public record BridgeQueueSpec(
         boolean foreignPeer) {
 
     /** The prefix of the queue's name. */
-    public static final String PREFIX = "amq.link.";
+    public static final String PREFIX = QueueKind.LINK.reservedName();
 
     /** The queue argument that holds {@link #link}. */
     public static final String ARGUMENT = "x-link";

@@ -17,6 +17,11 @@ public interface PublishResult {
     /** Returns the number of matching queues, which is 0 for a refusal. */
     int queueCount();
 
+    /** Returns whether the message reaches a queue other than that of the retained messages. */
+    default boolean hasRecipients() {
+        return queueCount() > 0;
+    }
+
     /** Returns whether the publish was allowed but matched no queue. */
     default boolean isUnroutable() {
         return queueCount() == 0;

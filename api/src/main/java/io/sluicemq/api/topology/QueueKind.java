@@ -1,62 +1,281 @@
 package io.sluicemq.api.topology;
 
-import java.util.Set;
+import static io.sluicemq.api.topology.QueueOperation.BIND;
+import static io.sluicemq.api.topology.QueueOperation.BROWSE;
+import static io.sluicemq.api.topology.QueueOperation.CONSUME;
+import static io.sluicemq.api.topology.QueueOperation.DECLARE;
+import static io.sluicemq.api.topology.QueueOperation.DELETE;
+import static io.sluicemq.api.topology.QueueOperation.GET;
+import static io.sluicemq.api.topology.QueueOperation.INSPECT;
+import static io.sluicemq.api.topology.QueueOperation.PUBLISH;
+import static io.sluicemq.api.topology.QueueOperation.PURGE;
+import static io.sluicemq.api.topology.QueueOperation.REMOVE;
+import static io.sluicemq.api.topology.QueueOperation.RETRY;
+import static io.sluicemq.api.topology.QueueOperation.SUSPEND;
+import static io.sluicemq.api.topology.QueueOperation.TRACE;
+import static io.sluicemq.api.topology.QueueOperation.TRANSFER;
+
+import java.util.EnumMap;
+import java.util.Map;
 
 /**
- * A queue's purpose, and the rules that therefore apply to it. The code that creates a queue assigns its kind, which never
- * changes. Who may read the queue is a matter of its {@link Ownership}.
+ * The table of the kinds of queues: each row states the routing, rights, defaults, limits and visibility of one kind.
+ * The code that creates a queue assigns its kind, which never changes. All other code asks for a column.
+ *
+ * <p>No column has a default value. This class fails to load unless each row states every {@link QueueOperation} and
+ * every {@link Rule} exactly once.
  */
 public enum QueueKind {
     /** Declared by a client or an operator, or created on their behalf. */
-    CLIENT(Rule.ADDRESS_SETTINGS, Rule.POLICIES, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY, Rule.BINDINGS),
+    CLIENT("", Disposal.DEAD_LETTER, Defaults.IF_CREATED_BY_USE, Policies.QUEUES, Account.HOST, Visibility.LISTED,
+            new Row()
+                    .access(Access.PERMITTED, DECLARE, INSPECT, BIND, PUBLISH, RETRY, CONSUME, GET, BROWSE, TRANSFER,
+                            TRACE,
+                            REMOVE, PURGE, SUSPEND, DELETE)
+                    .with(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
+                            Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)),
 
     /** A client's queue that keeps its messages after their delivery. Each consumer has its own offset. */
-    STREAM(Rule.ADDRESS_SETTINGS, Rule.POLICIES, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY, Rule.BINDINGS),
+    STREAM("", Disposal.DISCARD, Defaults.NEVER, Policies.STREAMS, Account.HOST, Visibility.LISTED, new Row()
+            .access(Access.PERMITTED, DECLARE, INSPECT, BIND, PUBLISH, RETRY, CONSUME, BROWSE, TRACE, SUSPEND, DELETE)
+            .access(Access.UNSUPPORTED, GET, TRANSFER, REMOVE, PURGE)
+            .with(Rule.SUBSCRIBER, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS, Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE,
+                    Rule.DISPATCH_RATE, Rule.EXPIRY)
+            .without(Rule.AWAITS_CONSUMERS, Rule.MESSAGE_EVENTS)),
 
     /** Holds the messages of an MQTT session, or of a subscription that such sessions share. */
-    SESSION(Rule.ADDRESS_SETTINGS, Rule.POLICIES, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY, Rule.BINDINGS),
+    SESSION("amq.mqtt.", Disposal.DEAD_LETTER, Defaults.ALWAYS, Policies.QUEUES, Account.HOST, Visibility.LISTED,
+            new Row()
+                    .access(Access.OWNER, INSPECT, CONSUME, GET, BROWSE, REMOVE, PURGE, SUSPEND, DELETE)
+                    .access(Access.OPERATOR, RETRY, TRACE)
+                    .access(Access.NOBODY, DECLARE, BIND, PUBLISH, TRANSFER)
+                    .with(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
+                            Rule.QUEUE_QUOTA, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)
+                    .without(Rule.PUBLISH_RATE)),
 
-    /** Collects topic messages or replies for another broker. */
-    LINK(Rule.ADDRESS_SETTINGS, Rule.HOST_ACCOUNT, Rule.TOPIC_ACCOUNTS, Rule.EXPIRY),
+    /** Collects topic messages or replies for another broker. It serves many topics, so it has no rate limit. */
+    LINK("amq.link.", Disposal.DEAD_LETTER, Defaults.NEVER, Policies.NONE, Account.HOST, Visibility.INTERNAL, new Row()
+            .access(Access.OPERATOR, INSPECT, RETRY, GET, BROWSE, TRACE, REMOVE, PURGE, SUSPEND, DELETE)
+            .access(Access.NOBODY, DECLARE, BIND, PUBLISH, CONSUME, TRANSFER)
+            .with(Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS, Rule.QUEUE_QUOTA, Rule.EXPIRY,
+                    Rule.MESSAGE_EVENTS)
+            .without(Rule.SUBSCRIBER, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE)),
 
     /** Holds the last retained message of each topic. No consumer would release the capacity of those topics. */
-    RETAINED(Rule.HOST_ACCOUNT),
+    RETAINED(ServiceNames.RETAINED_QUEUE, Disposal.DISCARD, Defaults.NEVER, Policies.NONE, Account.HOST,
+            Visibility.INTERNAL, new Row()
+                    .access(Access.OPERATOR, INSPECT, GET, BROWSE, TRACE, REMOVE, PURGE, SUSPEND, DELETE)
+                    .access(Access.NOBODY, DECLARE, BIND, PUBLISH, RETRY, CONSUME, TRANSFER)
+                    .with(Rule.QUEUE_QUOTA, Rule.MESSAGE_EVENTS)
+                    .without(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
+                            Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY)),
 
     /** Holds confirmed messages that wait for capacity, so they must not use any. */
-    DEFERRAL(),
+    DEFERRAL("amq.deferred.", Disposal.FORWARD, Defaults.NEVER, Policies.NONE, Account.WAITING, Visibility.INTERNAL,
+            new Row()
+                    .access(Access.OPERATOR, INSPECT, GET, BROWSE, TRACE, REMOVE, PURGE, SUSPEND, DELETE)
+                    .access(Access.NOBODY, DECLARE, BIND, PUBLISH, RETRY, CONSUME, TRANSFER)
+                    .with(Rule.QUEUE_QUOTA)
+                    .without(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
+                            Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)),
 
-    /** A stream of a message history. Only the broker writes, reads and deletes it, and no quota counts it. */
-    HISTORY();
+    /** Holds the messages or the events of a message history. Only the broker writes, reads and deletes it. */
+    HISTORY("amq.history.", Disposal.DISCARD, Defaults.NEVER, Policies.NONE, Account.NONE, Visibility.HIDDEN, new Row()
+            .access(Access.OPERATOR, INSPECT)
+            .access(Access.NOBODY, DECLARE, BIND, PUBLISH, RETRY, CONSUME, GET, BROWSE, TRANSFER, TRACE, REMOVE,
+                    PURGE, SUSPEND, DELETE)
+            .without(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
+                    Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS));
 
-    /** A rule from which some kinds are exempt. */
+    /** Who may perform an operation. */
+    public enum Access {
+        /** Users whose permissions cover the queue, and its {@linkplain Ownership owner}. */
+        PERMITTED,
+        /** The user who owns the queue, and operators. The readers of its topic may also read a shared one. */
+        OWNER,
+        /**
+         * Requests to the admin API by a user whose permissions cover the queue and who may read every address, because
+         * the queue has the messages of others. Any admin role suffices to inspect it.
+         */
+        OPERATOR,
+        /** Access is refused, whatever the permissions. */
+        NOBODY,
+        /** A permitted user learns that the queue lacks the operation. */
+        UNSUPPORTED
+    }
+
+    /** What becomes of a message that expires, or that leaves for another reason without being consumed. */
+    public enum Disposal {
+        /** The dead-letter settings and delivery limits apply. */
+        DEAD_LETTER,
+        DISCARD,
+        /** It continues unchanged to the address to which it was sent. */
+        FORWARD
+    }
+
+    /**
+     * When the queue has the defaults of a subscription, such as the default dead-letter queue. The defaults for new
+     * queues, such as {@code default-last-value-key}, apply unless it is {@link #NEVER}.
+     */
+    public enum Defaults {
+        ALWAYS,
+        /** If it is auto-created or subscribes to a topic. */
+        IF_CREATED_BY_USE,
+        NEVER
+    }
+
+    /** The policies that apply, by their {@code apply-to}. */
+    public enum Policies {
+        QUEUES,
+        STREAMS,
+        NONE
+    }
+
+    /** The account of its virtual host against which its messages count. */
+    public enum Account {
+        /** The limits of the virtual host's messages. */
+        HOST,
+        /** The limit of waiting messages. They have no producer to block, so neither alarms nor their size stop them. */
+        WAITING,
+        NONE
+    }
+
+    public enum Visibility {
+        LISTED,
+        /** Listed unless the request omits internal queues. */
+        INTERNAL,
+        /** Absent from the lists, counters and totals of queues and messages. */
+        HIDDEN
+    }
+
+    /** The columns whose value is yes or no. */
     public enum Rule {
+        /** Its bindings make it a subscriber of their topics on this broker. */
+        SUBSCRIBER,
+        /** Its messages stay until they are consumed, so its depth is a backlog. */
+        AWAITS_CONSUMERS,
         /** The address settings that match the queue apply. */
         ADDRESS_SETTINGS,
-        /** The policies that match the queue apply. */
-        POLICIES,
-        /** Its messages count against the limits of the virtual host. */
-        HOST_ACCOUNT,
         /** Its messages count against the limits of the topics and exchanges through which they arrived. */
         TOPIC_ACCOUNTS,
+        /** It counts against the virtual host's limit of queues. */
+        QUEUE_QUOTA,
+        /** The publish rate that is set for its name applies. */
+        PUBLISH_RATE,
+        /** The dispatch rate that is set for it applies. */
+        DISPATCH_RATE,
         /** {@code x-expires} deletes the unused queue even if it holds messages. */
         EXPIRY,
-        /** Clients and declarations may bind the queue to an exchange. */
-        BINDINGS
+        /** An event reports each message that leaves it without being consumed. */
+        MESSAGE_EVENTS
     }
 
-    @SuppressWarnings("ImmutableEnumChecker") // the result of Set.of
-    private final Set<Rule> rules;
+    private static final class Row {
+        private final Map<QueueOperation, Access> rights = new EnumMap<>(QueueOperation.class);
+        private final Map<Rule, Boolean> rules = new EnumMap<>(Rule.class);
 
-    QueueKind(Rule... rules) {
-        this.rules = Set.of(rules);
+        Row access(Access access, QueueOperation... operations) {
+            return state(rights, operations, access);
+        }
+
+        Row with(Rule... applying) {
+            return state(rules, applying, true);
+        }
+
+        Row without(Rule... exempt) {
+            return state(rules, exempt, false);
+        }
+
+        private <C, V> Row state(Map<C, V> cells, C[] columns, V value) {
+            for (C column : columns) {
+                if (cells.put(column, value) != null) {
+                    throw new IllegalStateException("a kind of queue states " + column + " twice");
+                }
+            }
+            return this;
+        }
     }
 
-    /** Returns whether clients and operators choose the names of such queues. */
-    public boolean isDeclaredByClients() {
-        return this == CLIENT || this == STREAM;
+    private static final QueueKind[] ALL = values();
+
+    private final String reservedName;
+    private final Disposal disposal;
+    private final Defaults defaults;
+    private final Policies policies;
+    private final Account account;
+    private final Visibility visibility;
+
+    @SuppressWarnings("ImmutableEnumChecker") // only the constructor's argument has changed it
+    private final Row row;
+
+    QueueKind(String reservedName, Disposal disposal, Defaults defaults, Policies policies, Account account,
+            Visibility visibility, Row row) {
+        if (row.rights.size() < QueueOperation.values().length || row.rules.size() < Rule.values().length) {
+            throw new IllegalStateException(name() + " states only " + row.rights.keySet() + row.rules.keySet());
+        }
+        this.reservedName = reservedName;
+        this.disposal = disposal;
+        this.defaults = defaults;
+        this.policies = policies;
+        this.account = account;
+        this.visibility = visibility;
+        this.row = row;
+    }
+
+    /**
+     * Returns the kind for which a name is reserved, or else {@link #CLIENT}. No queue is created under a name of another
+     * kind, so the broker can look up its own queues, and the journal need not store a kind.
+     */
+    public static QueueKind ofName(String name) {
+        for (QueueKind kind : ALL) {
+            String reserved = kind.reservedName;
+            if (!reserved.isEmpty() && (reserved.endsWith(".") ? name.startsWith(reserved) : name.equals(reserved))) {
+                return kind;
+            }
+        }
+        return CLIENT;
+    }
+
+    /** Returns the kind of a queue of this type, if the caller has named a kind that clients declare. */
+    QueueKind withType(String type) {
+        return !reservedName.isEmpty() ? this : type.equals("stream") ? STREAM : CLIENT;
+    }
+
+    /** Returns the name of its queue or, if that ends with a dot, the prefix of its queues. Empty if clients choose. */
+    public String reservedName() {
+        return reservedName;
+    }
+
+    public Access access(QueueOperation operation) {
+        return row.rights.getOrDefault(operation, Access.NOBODY);
+    }
+
+    /** Returns whether anyone may perform the operation. */
+    public boolean allows(QueueOperation operation) {
+        return access(operation) != Access.NOBODY && access(operation) != Access.UNSUPPORTED;
     }
 
     public boolean has(Rule rule) {
-        return rules.contains(rule);
+        return row.rules.getOrDefault(rule, false);
+    }
+
+    public Disposal disposal() {
+        return disposal;
+    }
+
+    public Defaults defaults() {
+        return defaults;
+    }
+
+    public Policies policies() {
+        return policies;
+    }
+
+    public Account account() {
+        return account;
+    }
+
+    public Visibility visibility() {
+        return visibility;
     }
 }

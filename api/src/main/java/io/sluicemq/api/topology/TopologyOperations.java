@@ -162,16 +162,13 @@ public interface TopologyOperations {
         /** The {@link #TYPE} argument decides between the kinds that clients declare. */
         public QueueSpec(String name, boolean durable, boolean exclusive, boolean autoDelete,
                 Map<String, @Nullable Object> arguments, QueueKind kind) {
-            if (kind.isDeclaredByClients()) {
-                kind = "stream".equals(Objects.toString(arguments.get(TYPE))) ? QueueKind.STREAM : QueueKind.CLIENT;
-            }
             // A compact constructor would lose the nullness of the arguments in the class file.
             this.name = name;
             this.durable = durable;
             this.exclusive = exclusive;
             this.autoDelete = autoDelete;
             this.arguments = arguments;
-            this.kind = kind;
+            this.kind = kind.withType(Objects.toString(arguments.get(TYPE)));
         }
 
         /** Declares a client's queue or stream. */
@@ -202,8 +199,13 @@ public interface TopologyOperations {
                             : RoutingType.ANYCAST;
         }
 
+        /** Returns whether the queue has the defaults of a subscription. */
+        public boolean isSubscription() {
+            return routingType() == RoutingType.MULTICAST || kind.defaults() == QueueKind.Defaults.ALWAYS;
+        }
+
         public boolean isNonDurableSubscription() {
-            return !durable && routingType() == RoutingType.MULTICAST;
+            return !durable && isSubscription();
         }
 
         /** Returns a copy with one more argument. */

@@ -86,7 +86,9 @@ public record AddressStateCollector(
                 ? named(filter.name(), filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
                         context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES,
-                        queue -> queue.kind() == QueueKind.HISTORY ? null : queueAccount(queue, filter))));
+                        queue -> queue.kind().visibility() == QueueKind.Visibility.HIDDEN
+                                ? null
+                                : queueAccount(queue, filter))));
         for (VirtualHost host : hosts.values()) {
             parts.add(aggregateAccounts(host, filter::includes));
         }

@@ -81,7 +81,7 @@ public final class MessageCursor {
         }
         queue = queue == null ? found : queue;
         QueueProxy scanned = deferral.isEmpty() ? queue : session.host().table().queue(deferral);
-        if (scanned == null || (scanned != queue && scanned.queue().kind() != QueueKind.DEFERRAL)) {
+        if (scanned == null || (scanned != queue && scanned.queue().kind().disposal() != QueueKind.Disposal.FORWARD)) {
             nextDeferralQueue(new Slice(List.of(), 0, 0, null, 0, null), then);
             return;
         }

@@ -14,7 +14,7 @@ import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -261,9 +261,9 @@ public class MessageOperation {
     private boolean retry(LocalTransaction transaction, Message message) {
         DeadLetterEvent death = message.deaths().getFirst();
         QueueProxy failed = session.host().table().queue(death.queue());
-        // An internal queue passes a message on to its address, which imported dead-letter events can choose.
-        if (failed == null || !failed.isRoutable() || session.producers().checkPublishAccess("", death.queue()) != null
-                || (failed.ownership().is(Ownership.Kind.INTERNAL)
+        // A queue without producers of its own delivers a message under its address, which an import can choose.
+        if (failed == null || session.check(QueueOperation.RETRY, death.queue()) != null
+                || (!failed.spec().kind().allows(QueueOperation.PUBLISH)
                         && session.producers().checkPublishAccess(death.exchange(), death.routingKey()) != null)) {
             return false;
         }

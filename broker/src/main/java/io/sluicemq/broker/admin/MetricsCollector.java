@@ -47,8 +47,8 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     /** Call on the queue's loop. */
     QueueSample sample(QueueDescriptor info, Queue queue) {
         boolean awaitsConsumers =
-                !queue.options().nonDestructive() && !queue.options().stream()
-                        && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
+                !queue.options().nonDestructive()
+                        && queue.kind().has(QueueKind.Rule.AWAITS_CONSUMERS);
         int readPeriod = 1 + contexts[queue.loop().index()].queues().size() / AGE_READS_PER_LOOP;
         long oldest = awaitsConsumers
                 ? queue.gauges().sampleOldestMillis(readPeriod, Objects.hash(info.virtualHost(), info.name()))

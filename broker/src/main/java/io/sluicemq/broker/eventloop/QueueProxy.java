@@ -42,9 +42,9 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         return queue.spec();
     }
 
-    /** Returns false for the stream of a history, which must not receive a client's message by its name. */
-    public boolean isRoutable() {
-        return queue.kind() != QueueKind.HISTORY;
+    /** Returns whether the lists and totals of queues include it. */
+    public boolean isListed() {
+        return queue.kind().visibility() != QueueKind.Visibility.HIDDEN;
     }
 
     /**
@@ -129,13 +129,6 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             home.memory().holders().onEnqueued(queue);
             return count;
         };
-    }
-
-    /** Returns the error if the queue is a stream, which lacks this operation, and otherwise null. */
-    public @Nullable BrokerError refuseIfStream(String operation) {
-        return queue.options().stream()
-                ? new BrokerError.UnsupportedByStream(queue.name(), queue.account().virtualHost(), operation)
-                : null;
     }
 
     /** Creates a client's consumer of this queue, without subscribing it. */

@@ -6,6 +6,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.resource.capacity.BodyCharge;
@@ -73,7 +74,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         boolean persistsAll = false;
         boolean selective = !filters.isEmpty() || anycast != null || arrivals != null;
         for (QueueProxy target : targets) {
-            selective |= target.queue().options().isSelective() || !target.isRoutable();
+            selective |= target.queue().options().isSelective();
             persistsAll |= target.queue().options().quorum() || target.queue().options().stream();
             journaled += target.queue().isJournaled() ? 1 : 0;
         }
@@ -130,7 +131,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {
             QueueProxy target = targets[i];
-            if (target.isRoutable() && target.queue().options().accepts(properties, publisher)
+            if (target.queue().options().accepts(properties, publisher)
                     && BindingFilter.anyAccepts(filters.get(target), properties)
                     && !crossesWith(target, matching, count)) {
                 matching[count++] = target;
@@ -142,7 +143,8 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         if (anycast != null) {
             for (Address<QueueProxy> address : anycast.addresses) {
                 QueueProxy chosen =
-                        address.nextAnycastQueue(queue -> queue.isRoutable() && properties.satisfy(queue.selector()));
+                        address.nextAnycastQueue(queue -> queue.queue().kind().allows(QueueOperation.PUBLISH)
+                                && properties.satisfy(queue.selector()));
                 if (chosen != null && !Arrays.asList(matching).contains(chosen)) {
                     matching[count++] = chosen;
                 }
@@ -198,6 +200,11 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     @Override
     public int queueCount() {
         return targets.length;
+    }
+
+    @Override
+    public boolean hasRecipients() {
+        return targets.length > (retained() == null ? 0 : 1);
     }
 
     public int size() {

@@ -202,7 +202,8 @@ public final class AdmissionController {
     /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
     private @Nullable BlockedReason alarmOrRateLimit(AdmissionRequest request) {
         boolean deferred = deferrer != null
-                && Arrays.stream(request.targets()).anyMatch(target -> target.queue().kind() == QueueKind.DEFERRAL);
+                && Arrays.stream(request.targets())
+                        .anyMatch(target -> target.queue().kind().account() == QueueKind.Account.WAITING);
         if (!deferred && request.blockingAlarm() instanceof BlockedReason alarm) {
             request.cancelRateWait();
             return alarm;

@@ -304,9 +304,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         } else if (admission.deferrer() != null && request instanceof PublishDeferrer.Deferrable) {
             PublishDeferrer deferrer = admission.deferrer();
             long waited = loop.nanoTime() - request.sinceNanos();
-            timeoutTimer = account().queueKind() == QueueKind.DEFERRAL
-                    ? loop.schedule(Math.max(0, deferrer.delayNanos() / 4 - waited), this::overdraw)
-                    : loop.schedule(Math.max(0, deferrer.delayNanos() - waited), () -> deferrer.onBlockedTooLong(this));
+            timeoutTimer =
+                    account().queueKind() instanceof QueueKind kind && kind.account() == QueueKind.Account.WAITING
+                            ? loop.schedule(Math.max(0, deferrer.delayNanos() / 4 - waited), this::overdraw)
+                            : loop.schedule(Math.max(0, deferrer.delayNanos() - waited),
+                                    () -> deferrer.onBlockedTooLong(this));
         }
     }
 

@@ -9,6 +9,7 @@ import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,7 @@ public interface RoutingView {
 
     RoutingRules rules();
 
+    AddressSettings settings();
     /** Returns the observer of a loop, which only that loop may use. */
     PublishObserver observer(Loop here);
 

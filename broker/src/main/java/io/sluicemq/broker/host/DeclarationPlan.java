@@ -9,7 +9,7 @@ import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressSpec;
-import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -175,7 +175,7 @@ public final class DeclarationPlan {
                 spec.arguments()) instanceof BrokerError error) {
             return error;
         } else if (!spec.toExchange() && existing.queue(destination) instanceof QueueProxy queue
-                && !queue.spec().kind().has(QueueKind.Rule.BINDINGS)) {
+                && !queue.spec().kind().allows(QueueOperation.BIND)) {
             return reserved(kind, destination);
         }
         Binding binding;

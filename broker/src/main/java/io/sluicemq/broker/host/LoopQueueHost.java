@@ -130,7 +130,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public void onRemoved(Queue queue) {
-        context.counters().add(Counter.QUEUES, queue.kind() == QueueKind.HISTORY ? 0 : -1);
+        context.counters().add(Counter.QUEUES, queue.kind().visibility() == QueueKind.Visibility.HIDDEN ? 0 : -1);
         context.queues().remove(queue);
         context.disk().remove(queue);
         context.memory().holders().onRemoved(queue);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.host;
 
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
@@ -37,7 +38,7 @@ final class MulticastRecount {
 
     /** Returns whether a queue can hold messages that count against a topic or exchange. */
     static boolean isRelevant(RoutingTable<QueueProxy> table, QueueSpec queue) {
-        return !queue.isStream()
+        return queue.kind().has(QueueKind.Rule.AWAITS_CONSUMERS)
                 && (table.hasBindingsToQueue(queue.name()) || table.hasAnycastMembers(queue.address()));
     }
 

@@ -4,6 +4,8 @@ import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -34,8 +36,9 @@ final class RoutingRuleApplier {
     @Nullable
     Binding bindingOf(String queue) {
         return host.rules().virtualTopicOf(queue) instanceof String key
-                ? Binding.toQueue(TOPIC_EXCHANGE, queue, key, RoutingRules.VIRTUAL_TOPIC)
-                : null;
+                && QueueKind.ofName(queue).allows(QueueOperation.BIND)
+                        ? Binding.toQueue(TOPIC_EXCHANGE, queue, key, RoutingRules.VIRTUAL_TOPIC)
+                        : null;
     }
 
     /** Brings the topology in line with the rules, after recovery or a reload. */

@@ -100,7 +100,7 @@ public final class TopologyPersistence {
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 restored.add(proxy);
-                if (queue.kind() != QueueKind.HISTORY) {
+                if (queue.kind().has(QueueKind.Rule.QUEUE_QUOTA)) {
                     host.usage().queues().acquire();
                 }
                 writer.budget().restore(new Named(Kind.QUEUE, queue.name()), each.declaredBy(),
@@ -136,7 +136,7 @@ public final class TopologyPersistence {
         int exchangeCount = exchanges;
         int bindingCount = bindings;
         home.loop().execute(() -> {
-            home.counters().add(Counter.QUEUES, restored.stream().filter(QueueProxy::isRoutable).count());
+            home.counters().add(Counter.QUEUES, restored.stream().filter(QueueProxy::isListed).count());
             home.counters().add(Counter.EXCHANGES, exchangeCount);
             home.counters().add(Counter.BINDINGS, bindingCount);
             host.slowConsumerSettings().restored(published.get());

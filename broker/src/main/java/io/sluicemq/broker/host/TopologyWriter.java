@@ -38,7 +38,6 @@ import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.QueueSettings;
-import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.List;
 import java.util.Map;
@@ -398,7 +397,7 @@ public final class TopologyWriter {
                 name = QueueSpec.GENERATED_NAME_PREFIX + host.newName();
             } while (published.get().queue(name) != null);
         }
-        if (ReservedQueueNames.kindOf(name) != (spec.kind().isDeclaredByClients() ? QueueKind.CLIENT : spec.kind())) {
+        if (!QueueKind.ofName(name).reservedName().equals(spec.kind().reservedName())) {
             response.failed(home.loop(),
                     new BrokerError.NotAllowed(Kind.QUEUE, name, host.name(), "the name is reserved"));
             return;
@@ -412,8 +411,8 @@ public final class TopologyWriter {
                 return;
             }
             QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
-            QueueOptions effective = options.withArguments(named, stored.arguments(), options.redelivery(), false);
-
+            QueueOptions effective =
+                    options.withArguments(named, stored.arguments(), options.redelivery(), false, false);
             host.deadLetterQueues().createFor(named);
             create(session, stored, ownership, effective, bound, response);
             return;
@@ -462,7 +461,7 @@ public final class TopologyWriter {
                 .of(host.name(), 0, spec, session.principal().id(), ownership).encode(), response)) {
             return;
         }
-        boolean counted = spec.kind() != QueueKind.HISTORY;
+        boolean counted = spec.kind().has(QueueKind.Rule.QUEUE_QUOTA);
         if (counted && !host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics().limitExceeded(
@@ -531,7 +530,7 @@ public final class TopologyWriter {
     }
 
     private void releaseQuotas(QueueSpec queue, @Nullable String user) {
-        host.usage().queues().release(queue.kind() == QueueKind.HISTORY ? 0 : 1);
+        host.usage().queues().release(queue.kind().has(QueueKind.Rule.QUEUE_QUOTA) ? 1 : 0);
         if (user != null) {
             host.queuesByUser().release(user);
         }

@@ -359,7 +359,8 @@ public final class VirtualHost implements RoutingView {
 
     /** Creates the account unless queues exist without it, and returns whether it exists. Call on the home loop. */
     public boolean ensureAccount() {
-        if (account() == null && table.get().queues().stream().noneMatch(QueueProxy::isRoutable)) {
+        if (account() == null && table.get().queues().stream()
+                .noneMatch(each -> each.spec().kind().account() != QueueKind.Account.NONE)) {
             account.publish(
                     newAccount(CapacityAccount.Kind.VIRTUAL_HOST, null, name, null, home.loop(),
                             AddressLimits.UNLIMITED));
@@ -374,9 +375,11 @@ public final class VirtualHost implements RoutingView {
     }
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
-        CapacityAccount parent = queue.kind().has(QueueKind.Rule.HOST_ACCOUNT)
-                ? account()
-                : queue.kind() == QueueKind.DEFERRAL ? deferredAccount : null;
+        CapacityAccount parent = switch (queue.kind().account()) {
+            case HOST -> account();
+            case WAITING -> deferredAccount;
+            case NONE -> null;
+        };
         return newAccount(CapacityAccount.Kind.QUEUE, queue.kind(), queue.name(), parent, loop,
                 settings.get().limitsOf(queue));
     }
@@ -553,6 +556,7 @@ public final class VirtualHost implements RoutingView {
         });
     }
 
+    @Override
     public AddressSettings settings() {
         return settings.get();
     }

@@ -58,11 +58,15 @@ public final class BacklogAnalysis {
 
     /** Returns whether the queue holds messages that consumers are meant to remove, or is a stream that is full. */
     public boolean exists() {
-        if (queue.options().stream() && !queue.account().hasWaiters() && !queue.facade().disk().isLimited()) {
+        if (!awaitsConsumers() && !queue.account().hasWaiters() && !queue.facade().disk().isLimited()) {
             return false;
         }
         return now.depth() > 0 && !queue.isRemoved() && !queue.options().nonDestructive()
                 && queue.kind().has(QueueKind.Rule.ADDRESS_SETTINGS);
+    }
+
+    private boolean awaitsConsumers() {
+        return queue.kind().has(QueueKind.Rule.AWAITS_CONSUMERS);
     }
 
     /** Returns the number of ready and unacknowledged messages. */
@@ -71,7 +75,7 @@ public final class BacklogAnalysis {
     }
 
     public boolean isIncident() {
-        return exists() && (queue.options().stream() || isGrowing() || isLooping() || isStuck());
+        return exists() && (!awaitsConsumers() || isGrowing() || isLooping() || isStuck());
     }
 
     /** Returns the cause if the backlog is an incident, and otherwise null. */
@@ -121,7 +125,7 @@ public final class BacklogAnalysis {
     // ---- causes
 
     private @Nullable Finding findCause() {
-        if (queue.options().stream()) {
+        if (!awaitsConsumers()) {
             return finding(BacklogCause.RETENTION,
                     "the stream has reached a limit before its retention removes messages, and reading frees nothing",
                     List.of());
@@ -155,7 +159,7 @@ public final class BacklogAnalysis {
 
     private @Nullable Finding withoutConsumers() {
         List<QueueConsumer> links = queue.consumers().all().stream().filter(each -> each.linkRule() != null).toList();
-        if (!links.isEmpty() || queue.kind() == QueueKind.LINK) {
+        if (!links.isEmpty() || !queue.kind().has(QueueKind.Rule.SUBSCRIBER)) {
             return change.removed() > 0 && !isBehind()
                     ? null
                     : finding(BacklogCause.LINK, "the messages wait for a link to another broker", links);

@@ -127,7 +127,7 @@ final class MessageLocator {
         this.queue = queue;
         this.states = selection.states();
         this.takes = takes;
-        this.defers = queue.kind() == QueueKind.DEFERRAL;
+        this.defers = queue.kind().disposal() == QueueKind.Disposal.FORWARD;
         this.prefix = requireNonNull(queue.messageIdPrefix());
         this.endSequences = queue.ready().nextSequences();
         this.endArrivalOrder = queue.scheduled().nextArrivalOrder();

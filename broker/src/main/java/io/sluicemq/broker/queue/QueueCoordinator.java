@@ -246,8 +246,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
-        if (!services().events().isObserved(account().virtualHost()) || kind() == QueueKind.DEFERRAL
-                || options().stream()) {
+        if (!services().events().isObserved(account().virtualHost()) || !kind().has(QueueKind.Rule.MESSAGE_EVENTS)) {
             return;
         }
         Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());
@@ -316,7 +315,7 @@ final class QueueCoordinator extends QueueState {
                 return rates().totalsWith(ready().size(), facade.gauges().unsettled());
             });
         }
-        if (!removed() && kind() != QueueKind.HISTORY) {
+        if (!removed() && kind().visibility() != QueueKind.Visibility.HIDDEN) {
             services().traffic().onChanged(traffic);
         }
     }

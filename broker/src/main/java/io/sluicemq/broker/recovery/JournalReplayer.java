@@ -20,7 +20,6 @@ import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.resource.memory.MessageMemoryLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
-import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import io.sluicemq.store.JournalReplayVisitor;
 import io.sluicemq.store.RecordSource;
@@ -389,7 +388,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private RecoveredQueue queue(TopologyRecord.QueueDeclared declared) throws MalformedRecordException {
         QueueSpec spec = new QueueSpec(
                 declared.name(), true, declared.exclusive(), declared.autoDelete(),
-                declared.arguments(), ReservedQueueNames.kindOf(declared.name()));
+                declared.arguments(), QueueKind.ofName(declared.name()));
         try {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(

@@ -40,7 +40,7 @@ record AddressIndex<Q>(HashMap<String, Address<Q>> byName, int anycastMembers) {
     /** Returns whether the queue is a multicast queue of a client, rather than of a link. */
     static boolean isSubscription(@Nullable Object queue) {
         return specOf(queue) instanceof QueueSpec spec && spec.routingType() == RoutingType.MULTICAST
-                && spec.kind() != QueueKind.LINK;
+                && spec.kind().has(QueueKind.Rule.SUBSCRIBER);
     }
 
     /** @param named the queue with the same name, or null */

@@ -47,7 +47,7 @@ record DirectBindingIndex<Q>(HashMap<String, BindingTargets<Q>> byKey, BindingTa
     /** A link's binding for a subscriber of the peer has arguments, and matches only its key. */
     private static boolean takesAllKeys(Binding binding, @Nullable Object queue) {
         return binding.routingKey().equals("#") && queue instanceof DeclaredQueue declared
-                && declared.spec().kind() == QueueKind.LINK
+                && !declared.spec().kind().has(QueueKind.Rule.SUBSCRIBER)
                 && binding.arguments().asMap().isEmpty();
     }
 }

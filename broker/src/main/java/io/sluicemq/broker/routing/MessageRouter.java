@@ -138,7 +138,9 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
 
     /** Precedes the exchange, so that the default exchange leaves the choice of the anycast queue to the address. */
     private void routeScope(RoutingTable<Q> table, List<Divert> diverts, String name, AddressScope scope) {
-        if (scope == AddressScope.RETAINED && table.queue(ServiceNames.RETAINED_QUEUE) instanceof Q retained) {
+        if (scope == AddressScope.RETAINED && table.queue(ServiceNames.RETAINED_QUEUE) instanceof Q retained
+                && (diverts.isEmpty() || select(diverts, name, Side.TOPIC).stream().noneMatch(this::isExclusive))) {
+            // The retained value is for the future subscribers of the topic, so it follows the same diverts.
             targets.arriveBy(name);
             targets.add(retained);
             endStep("", ServiceNames.RETAINED_QUEUE);
@@ -182,10 +184,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
 
     /** Applies an address's diverts. Returns whether an exclusive one took the message, which no other then sees. */
     private boolean divert(RoutingTable<Q> table, List<Divert> diverts, String address, Side side) {
-        targets.charge(diverts.size() * (TargetQueueSet.STEP_COST + address.length()));
-        List<Divert> selected = diverts.stream()
-                .filter(divert -> divert.matches(address, side) && !path.contains(divert) && selects(divert.filter()))
-                .toList();
+        List<Divert> selected = select(diverts, address, side);
         boolean exclusive = selected.stream().anyMatch(this::isExclusive);
         for (Divert divert : selected) {
             diverted = true;
@@ -200,6 +199,13 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             }
         }
         return exclusive;
+    }
+
+    private List<Divert> select(List<Divert> diverts, String address, Side side) {
+        targets.charge(diverts.size() * (TargetQueueSet.STEP_COST + address.length()));
+        return diverts.stream()
+                .filter(divert -> divert.matches(address, side) && !path.contains(divert) && selects(divert.filter()))
+                .toList();
     }
 
     private boolean isExclusive(Divert divert) {

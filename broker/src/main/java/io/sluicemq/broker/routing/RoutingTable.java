@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -150,7 +151,15 @@ public final class RoutingTable<Q> {
 
     /** Returns whether the default exchange has a route for the key. */
     public boolean hasDefaultRoute(String key) {
-        return queues.containsKey(key) || hasAnycastMembers(key);
+        return target(key) != null || hasAnycastMembers(key);
+    }
+
+    /** Returns the queue that receives the messages which are sent to a name, or null. */
+    public @Nullable Q target(String name) {
+        Q queue = queue(name);
+        return AddressIndex.specOf(queue) instanceof QueueSpec spec && !spec.kind().allows(QueueOperation.PUBLISH)
+                ? null
+                : queue;
     }
 
     /** Sets the declared types of an address. Without any, the address exists only while it has queues. */
@@ -214,7 +223,7 @@ public final class RoutingTable<Q> {
                 .mapToObj(found::get)
                 .filter(queue -> AddressIndex.isSubscription(queue)
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
-                                && spec.kind() != QueueKind.LINK
+                                && spec.kind().has(QueueKind.Rule.SUBSCRIBER)
                                 && toQueues.getOrElse(spec.name(), HashSet.empty())
                                         .exists(binding -> binding.source().equals(AddressOperations.TOPIC_EXCHANGE)
                                                 && (binding.routingKey().equals(topic)
@@ -356,7 +365,7 @@ public final class RoutingTable<Q> {
 
     /** Routes to the queue with the name or, if there is none, to the anycast queues of the address. */
     private void routeByName(String name, TargetQueueSet<Q> out) {
-        Q queue = queue(name);
+        Q queue = target(name);
         if (queue == null && hasAnycastMembers(name)) {
             out.addAnycast(requireNonNull(address(name)));
         } else if (queue != null && !out.hasAnycast(name)) {

@@ -10,6 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations.TopicRoute;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
@@ -43,7 +44,8 @@ import org.jspecify.annotations.Nullable;
  * <li>Reading events needs an admin role and no permission. Nobody may write to an event exchange.
  * </ul>
  *
- * <p>No rule depends on the form of a name, and an argument can only require more permissions.
+ * <p>The {@link QueueKind} of a queue restricts these rules, and {@link #allows} is the only method that applies it. An
+ * argument can only require more permissions.
  */
 @LoopOwned
 public final class Authorizer implements ReadPermissions {
@@ -87,6 +89,80 @@ public final class Authorizer implements ReadPermissions {
         return user.canAccess(host.name());
     }
 
+    // ---- operations on a queue
+
+    /** Returns why the user cannot perform the operation: it is not allowed, or the queue lacks it. */
+    @Nullable
+    BrokerError check(QueueOperation operation, String queue) {
+        if (authorize(operation, queue) instanceof BrokerError refusal) {
+            return refusal;
+        }
+        return kindOf(queue).allows(operation)
+                ? null
+                : new BrokerError.UnsupportedByStream(queue, host.name(), operation.label());
+    }
+
+    BrokerError.@Nullable AccessRefused authorize(QueueOperation operation, String queue) {
+        return allows(operation, queue) ? null : deny(permissionFor(operation), Kind.QUEUE, queue);
+    }
+
+    boolean allows(QueueOperation operation, String queue) {
+        return switch (kindOf(queue).access(operation)) {
+            case PERMITTED, UNSUPPORTED -> isPermitted(operation, queue);
+            case OWNER -> isOwner(operation, queue) || isOperator(operation, queue);
+            case OPERATOR -> isOperator(operation, queue);
+            case NOBODY -> false;
+        };
+    }
+
+    /** A missing queue has the kind of its name, so that a refusal does not reveal whether it exists. */
+    private QueueKind kindOf(String name) {
+        return host.table().queue(name) instanceof QueueProxy queue ? queue.spec().kind() : QueueKind.ofName(name);
+    }
+
+    private static Permission permissionFor(QueueOperation operation) {
+        return switch (operation) {
+            case DECLARE, DELETE -> Permission.CONFIGURE;
+            case BIND, PUBLISH, RETRY -> Permission.WRITE;
+            case INSPECT, CONSUME, GET, BROWSE, TRANSFER, TRACE, REMOVE, PURGE, SUSPEND -> Permission.READ;
+        };
+    }
+
+    private boolean isPermitted(QueueOperation operation, String name) {
+        return switch (operation) {
+            case DECLARE -> true; // the permissions depend on the declaration: see declareQueue
+            case INSPECT -> hasAnyPermission(name) || mayRead(name) || ownsSubscription(name);
+            case BIND -> permissions().allows(Permission.WRITE, name) || ownsTemporaryQueue(name);
+            case PUBLISH -> permissions().allowsSendingTo(name);
+            case RETRY -> permissions().allowsSendingTo(name) || acceptsReplies(host.table(), DEFAULT_EXCHANGE, name);
+            case CONSUME, GET, BROWSE, TRANSFER -> mayRead(name);
+            // Ownership grants nothing, because an earlier queue of this name may have been another user's subscription.
+            case TRACE -> permissions().allows(Permission.READ, name)
+                    && (permissions().allowsExchange(Permission.READ, name)
+                            || (host.table().queue(name) != null && ownershipOf(name).user() == null));
+            // The readers of a topic must not do these to each other's queues.
+            case REMOVE, PURGE, SUSPEND -> mayRead(name) && (permissions().allows(Permission.READ, name) || owns(name));
+            case DELETE -> permissions().allows(Permission.CONFIGURE, name) || owns(name);
+        };
+    }
+
+    /** The first member of a group is recorded as the owner of its queue, but has no more rights than the others. */
+    private boolean isOwner(QueueOperation operation, String name) {
+        return host.table().queue(name) instanceof QueueProxy queue && mayReadSubscription(queue)
+                && switch (operation) {
+                    case INSPECT, CONSUME, GET, BROWSE -> true;
+                    default -> !SubscriptionInfo.of(queue.spec().arguments()).shared();
+                };
+    }
+
+    private boolean isOperator(QueueOperation operation, String name) {
+        if (operation == QueueOperation.INSPECT) {
+            return user.access().get().role().isPresent();
+        }
+        return session.isAdmin() && permissions().allows(permissionFor(operation), name)
+                && permissions().allowsAllMatching(Permission.READ, "#") && mayReadTopics("#");
+    }
+
     // ---- topology
 
     @Nullable
@@ -122,8 +198,7 @@ public final class Authorizer implements ReadPermissions {
         }
         boolean writes = binding.toExchange()
                 ? permissions().allowsKey(Permission.WRITE, destination, null) || ownsTopic(destination)
-                : (permissions().allows(Permission.WRITE, destination) && acceptsBindings(destination))
-                        || ownsTemporaryQueue(destination);
+                : allows(QueueOperation.BIND, destination);
         return writes
                 ? bindFrom(binding.source(), binding.routingKey())
                 : deny(Permission.WRITE, binding.toExchange() ? Kind.EXCHANGE : Kind.QUEUE, destination);
@@ -143,17 +218,13 @@ public final class Authorizer implements ReadPermissions {
         }
         if (!permissions().allows(Permission.CONFIGURE, name)
                 && !(host.isDeadLetterQueue(queue) && hasAnyPermission(name))) {
-            return refuseName(name);
+            return deny(Permission.CONFIGURE, Kind.QUEUE, name);
         }
         // These arguments let others have the queue's messages.
         return SHARING_ARGUMENTS.stream().anyMatch(each -> queue.arguments().get(each) != null)
                 && !permissions().allows(Permission.READ, name)
                         ? deny(Permission.READ, Kind.QUEUE, name)
                         : declareOwnQueue(queue);
-    }
-
-    BrokerError refuseName(String queue) {
-        return deny(Permission.CONFIGURE, Kind.QUEUE, queue);
     }
 
     /** Checks the resources that a queue's arguments refer to, which is all that a temporary queue needs. */
@@ -188,32 +259,17 @@ public final class Authorizer implements ReadPermissions {
         if (bindFrom(exchange, key) instanceof BrokerError refusal) {
             return refusal;
         } else if (host.table().queue(queue.name()) != null) {
-            return read(queue.name());
+            return check(QueueOperation.CONSUME, queue.name());
         }
         return queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
                 ? declareOwnQueue(queue)
                 : declareQueue(queue);
     }
 
-    @Nullable
-    BrokerError deleteQueue(String name) {
-        if (host.table().queue(name) instanceof QueueProxy queue && queue.spec().kind() == QueueKind.HISTORY) {
-            return refuseName(name);
-        }
-        return permissions().allows(Permission.CONFIGURE, name) || ownsTemporaryQueue(name) || ownsSubscription(name)
-                ? null
-                : refuseName(name);
-    }
-
     // ---- queries
 
-    /** Whether the user may see a queue's state and bindings, and find it in a list. */
-    boolean mayAccessQueue(String name) {
-        return hasAnyPermission(name) || mayRead(name) || ownsSubscription(name);
-    }
-
     boolean mayInspectQueue(String name) {
-        return mayAccessQueue(name) || acceptsReplies(host.table(), DEFAULT_EXCHANGE, name);
+        return allows(QueueOperation.INSPECT, name) || acceptsReplies(host.table(), DEFAULT_EXCHANGE, name);
     }
 
     boolean mayInspectExchange(String name) {
@@ -243,35 +299,20 @@ public final class Authorizer implements ReadPermissions {
 
     // ---- messages
 
-    /** Checks consume, get and browse. */
-    BrokerError.@Nullable AccessRefused read(String queue) {
-        return mayRead(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
-    }
-
-    /** Checks purge, pause and lock, which the readers of a topic must not do to each other's queues. */
-    @Nullable
-    BrokerError control(String queue) {
-        return permissions().allows(Permission.READ, queue) || ownsTemporaryQueue(queue) || ownsSubscription(queue)
-                ? read(queue)
-                : deny(Permission.READ, Kind.QUEUE, queue);
-    }
-
     private boolean mayRead(String name) {
         QueueProxy queue = host.table().queue(name);
         boolean granted = permissions().allows(Permission.READ, name);
         return queue == null ? granted : switch (queue.ownership().kind()) {
             case ORDINARY -> granted;
             case TEMPORARY -> granted || queue.ownership().connection() == session;
-            case INTERNAL -> granted && session.isAdmin() && queue.isRoutable(); // it has others' messages
+            case INTERNAL -> false;
             case SUBSCRIPTION -> granted && isOpenByName(name) || mayReadSubscription(queue);
         };
     }
 
-    /** Ownership grants nothing here, because an earlier queue of this name may have been another user's subscription. */
     @Override
     public boolean mayReadPast(String name) {
-        return permissions().allows(Permission.READ, name) && (permissions().allowsExchange(Permission.READ, name)
-                || (host.table().queue(name) != null && ownershipOf(name).user() == null));
+        return allows(QueueOperation.TRACE, name);
     }
 
     @Override
@@ -361,7 +402,7 @@ public final class Authorizer implements ReadPermissions {
                 || (exchange.equals(DEFAULT_EXCHANGE) ? ownsTemporaryQueue(key) : ownsTopic(exchange)))) {
             return true;
         } else if (exchange.equals(DEFAULT_EXCHANGE)) {
-            return granted.allowsSendingTo(key);
+            return key == null ? granted.allowsSendingTo(null) : allows(QueueOperation.PUBLISH, key);
         }
         return granted.allowsKey(Permission.WRITE, exchange, key);
     }
@@ -391,9 +432,8 @@ public final class Authorizer implements ReadPermissions {
         return host.table().queue(queue) instanceof QueueProxy proxy ? proxy.ownership() : Ownership.ORDINARY;
     }
 
-    private boolean acceptsBindings(String name) {
-        return !(host.table().queue(name) instanceof QueueProxy queue)
-                || queue.spec().kind().has(QueueKind.Rule.BINDINGS);
+    private boolean owns(String queue) {
+        return ownsTemporaryQueue(queue) || ownsSubscription(queue);
     }
 
     private boolean ownsTemporaryQueue(String queue) {

@@ -3,6 +3,7 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -34,7 +35,9 @@ final class QueueLockHolder implements QueueLocks {
 
     @Override
     public void lock(String name, Callback<@Nullable Void> callback) {
-        BrokerError error = authorizer.control(name) instanceof BrokerError refused ? refused : reserveEntry();
+        BrokerError error = authorizer.check(QueueOperation.SUSPEND, name) instanceof BrokerError refused
+                ? refused
+                : reserveEntry();
         if (error != null) {
             callback.onFailure(error);
         } else if (session.topology().accessibleQueue(name, callback) instanceof QueueProxy proxy) {

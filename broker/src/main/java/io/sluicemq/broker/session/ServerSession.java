@@ -20,6 +20,7 @@ import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -324,7 +325,13 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Returns null if the user may read the queue or the session is closed. */
     @Override
     public BrokerError.@Nullable AccessRefused checkRead(String queue) {
-        return closed ? null : authorizer.read(queue);
+        return closed ? null : authorizer.authorize(QueueOperation.CONSUME, queue);
+    }
+
+    /** Returns why the user cannot perform an operation on a queue, or null. */
+    @Override
+    public @Nullable BrokerError check(QueueOperation operation, String queue) {
+        return authorizer.check(operation, queue);
     }
 
     // ---- extensions
@@ -394,7 +401,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         }
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
- host.usage().connections().release(1);
+        host.usage().connections().release(1);
         host.freeze().leave();
         releaseClientId(callback);
     }

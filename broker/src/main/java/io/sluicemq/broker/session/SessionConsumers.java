@@ -11,6 +11,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -70,7 +71,8 @@ public final class SessionConsumers implements ConsumerOperations {
 
     @Override
     public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
-        if (rejectIf(authorizer.read(consumerSpec.queue()), callback)
+        QueueOperation operation = consumerSpec.browseOnly() ? QueueOperation.BROWSE : QueueOperation.CONSUME;
+        if (rejectIf(authorizer.check(operation, consumerSpec.queue()), callback)
                 || rejectIf(
                         ArgumentValidator.CONSUMER.check(consumerSpec.queue(), host.name(), consumerSpec.arguments()),
                         callback)) {
@@ -138,11 +140,11 @@ public final class SessionConsumers implements ConsumerOperations {
     public void get(
             String name, boolean settled, @Nullable DeliveryConstraint constraint, Consumer<String> onAckTimeout,
             Callback<@Nullable Delivery> callback) {
-        if (rejectIf(authorizer.read(name), callback)) {
+        if (rejectIf(authorizer.check(QueueOperation.GET, name), callback)) {
             return;
         }
         QueueProxy proxy = session.topology().accessibleQueue(name, callback);
-        if (proxy == null || rejectIf(proxy.refuseIfStream("getting single messages (basic.get)"), callback)) {
+        if (proxy == null) {
             return;
         }
         if (keepsMessages(proxy)) {
@@ -203,11 +205,7 @@ public final class SessionConsumers implements ConsumerOperations {
 
     /** Returns a queue whose messages an admin operation may read or take, or fails the callback and returns null. */
     public @Nullable QueueProxy queueToScan(String name, boolean takes, Callback<?> callback) {
-        if (rejectIf(takes ? authorizer.control(name) : authorizer.read(name), callback)) {
-            return null;
-        }
-        if (takes && host.table().queue(name) instanceof QueueProxy found
-                && rejectIf(found.refuseIfStream("moving or deleting messages"), callback)) {
+        if (rejectIf(authorizer.check(takes ? QueueOperation.REMOVE : QueueOperation.BROWSE, name), callback)) {
             return null;
         }
         // A subscription is exclusive only so that it ends with its connection.

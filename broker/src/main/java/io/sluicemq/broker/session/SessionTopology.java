@@ -9,6 +9,7 @@ import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -21,7 +22,6 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.settings.ReservedQueueNames;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
 import io.sluicemq.broker.settings.options.Conventions;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -234,7 +234,7 @@ public final class SessionTopology implements TopologyOperations {
         if (table.exchange(exchange) == null || !mayInspectExchange(exchange)) {
             return BindingStatus.NO_EXCHANGE;
         }
-        if (queue != null && (table.queue(queue) == null || !authorizer.mayAccessQueue(queue))) {
+        if (queue != null && (table.queue(queue) == null || !authorizer.allows(QueueOperation.INSPECT, queue))) {
             return BindingStatus.NO_QUEUE;
         }
         if ((queue != null || authorizer.mayInspectBindings(exchange, routingKey))
@@ -281,8 +281,7 @@ public final class SessionTopology implements TopologyOperations {
 
     private void declare(@Nullable BrokerError refusal, QueueSpec queue, Ownership ownership,
             TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
-        boolean reserved = ReservedQueueNames.kindOf(queue.name()) != QueueKind.CLIENT;
-        if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
+        if (rejectIf(refusal == null ? authorizer.check(QueueOperation.DECLARE, queue.name()) : refusal, callback)
                 || !session.addresses().queueExists(queue.name())
                         && rejectIf(Conventions.checkQueue(queue, host.name()), callback)
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
@@ -330,7 +329,8 @@ public final class SessionTopology implements TopologyOperations {
 
     /** A resource adapter consumes one non-durable subscription on several connections of its user. */
     private boolean isOwnSubscription(QueueProxy queue) {
-        return session.principal().id().equals(queue.ownership().user()) && queue.spec().kind().isDeclaredByClients()
+        return session.principal().id().equals(queue.ownership().user())
+                && queue.spec().kind().access(QueueOperation.CONSUME) == QueueKind.Access.PERMITTED
                 && !session.isAdmin();
     }
 
@@ -353,7 +353,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         QueueProxy proxy = accessibleQueue(name, callback);
-        if (proxy != null && !authorizer.mayAccessQueue(name)) {
+        if (proxy != null && !authorizer.allows(QueueOperation.INSPECT, name)) {
             callback.onFailure(new BrokerError.Locked(name, host.name())); // a replier learns only that it exists
         } else if (proxy != null) {
             CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
@@ -388,7 +388,7 @@ public final class SessionTopology implements TopologyOperations {
     public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
         // Without this, the owner of a temporary queue that is already deleted would be refused.
         boolean gone = host.replyRoutes().isReplyWithoutResource("", name);
-        if (rejectIf(gone ? host.noQueue(name) : authorizer.deleteQueue(name), callback)) {
+        if (rejectIf(gone ? host.noQueue(name) : authorizer.check(QueueOperation.DELETE, name), callback)) {
             return;
         }
         if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
@@ -407,7 +407,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void purgeQueue(String name, Callback<Long> callback) {
-        if (rejectIf(authorizer.control(name), callback)) {
+        if (rejectIf(authorizer.check(QueueOperation.PURGE, name), callback)) {
             return;
         }
         if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
@@ -416,8 +416,7 @@ public final class SessionTopology implements TopologyOperations {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
-                } else if (proxy.refuseIfStream("purging") instanceof BrokerError unsupported) {
-                    response.failed(queue.loop(), unsupported);
+
                 } else {
                     long messages = queue.purge();
                     proxy.whenDiscarded(() -> response.done(queue.loop(), messages));
@@ -427,7 +426,7 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     public void pauseQueue(String name, boolean paused, Callback<@Nullable Void> callback) {
-        if (!rejectIf(authorizer.control(name), callback)
+        if (!rejectIf(authorizer.check(QueueOperation.SUSPEND, name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
             proxy.run(context.loop(), () -> proxy.pause(paused, response));

@@ -178,6 +178,22 @@ public final class AddressSettings {
                 : templates.isEmpty() ? merged : merged.withTargetsFor(queue.address());
     }
 
+    /** Returns whether the queue subscribes to several topics, which may have dead-letter settings of their own. */
+    boolean deadLettersByTopic(QueueSpec queue) {
+        return queue.isSubscription() && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+                && rules.stream().anyMatch(rule -> !rule.match().equals("#") && (rule.has(DEAD_LETTER_ADDRESS)
+                        || rule.has(EXPIRY_ADDRESS) || rule.has(NON_DURABLE_DEAD_LETTERS)));
+    }
+
+    /** Returns such a queue as a subscription of one topic, or the queue itself if the topic changes nothing. */
+    public QueueSpec asSubscriptionOf(String topic, QueueSpec queue) {
+        QueueSpec subscription = queue.with(QueueSpec.SUBSCRIPTION_TOPIC, topic);
+        AddressRule own = merge(matching(queue));
+        AddressRule inherited = merge(matching(subscription));
+        return Stream.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS, NON_DURABLE_DEAD_LETTERS)
+                .allMatch(key -> own.sourceOf(key).equals(inherited.sourceOf(key))) ? queue : subscription;
+    }
+
     /** Returns the merged rules of a topic. */
     public AddressRule ruleOfTopic(String topic) {
         return merge(matching(topic, RoutingType.MULTICAST));
@@ -215,16 +231,17 @@ public final class AddressSettings {
 
     /** A subscription has no limit of its own, which would slow down the other subscribers of its topics. */
     public RateLimiter.Rate publishRateOf(QueueSpec queue) {
-        return queue.kind().isDeclaredByClients() && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
-                ? ruleOf(queue.name()).publishRate()
-                : RateLimiter.Rate.UNLIMITED;
+        return queue.kind().has(QueueKind.Rule.PUBLISH_RATE)
+                && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+                        ? ruleOf(queue.name()).publishRate()
+                        : RateLimiter.Rate.UNLIMITED;
     }
 
-    /** Returns messages per second, or {@link Quota#UNLIMITED}. The queue of a link serves many topics, and has none. */
+    /** Returns messages per second, or {@link Quota#UNLIMITED}.  */
     public long dispatchRateOf(QueueSpec queue) {
-        return queue.kind() == QueueKind.LINK
-                ? Quota.UNLIMITED
-                : ruleOf(queue).find(AddressConfigKeys.MAX_DISPATCH_RATE).orElse(Quota.UNLIMITED);
+        return queue.kind().has(QueueKind.Rule.DISPATCH_RATE)
+                ? ruleOf(queue).find(AddressConfigKeys.MAX_DISPATCH_RATE).orElse(Quota.UNLIMITED)
+                : Quota.UNLIMITED;
     }
 
     private boolean matchesTemplate(String queue) {
@@ -245,7 +262,9 @@ public final class AddressSettings {
         AddressRule rule = ruleOf(source);
         boolean configured = Stream.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS)
                 .anyMatch(key -> rule.find(key).filter(target::equals).isPresent());
-        return configured ? !isDeadLetterOrExpiryAddress(target) : isBuiltInTarget(target);
+        // Any other queue creates its configured targets when it is declared, but this one has no topic by then.
+        boolean byTopic = source.kind().defaults() == QueueKind.Defaults.ALWAYS;
+        return configured ? byTopic || !isDeadLetterOrExpiryAddress(target) : isBuiltInTarget(target);
     }
 
     public AddressLimits limitsOf(String queue) {
@@ -254,7 +273,7 @@ public final class AddressSettings {
 
     /** A wildcard subscription inherits no ring, which would make its topics evict each other's messages. */
     public AddressLimits limitsOf(QueueSpec queue) {
-        if (queue.kind() == QueueKind.DEFERRAL) {
+        if (queue.kind().account() == QueueKind.Account.WAITING) {
             return DeferralQueue.LIMITS;
         }
         AddressLimits limits = ruleOf(queue).limits();

@@ -21,7 +21,7 @@ public final class DeferralQueue {
             16L << 20, AddressLimits.NONE, AddressFullPolicy.BLOCK, 100, AddressLimits.NONE, AddressLimits.NONE,
             UncooperativeProducerAction.PAUSE);
 
-    static final String PREFIX = "amq.deferred.";
+    private static final String PREFIX = QueueKind.DEFERRAL.reservedName();
     private static final int MAX_ADDRESS_CHARACTERS = 64;
 
     private static final Map<String, @Nullable Object> ARGUMENTS = Map.of(

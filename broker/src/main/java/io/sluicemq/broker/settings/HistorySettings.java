@@ -13,7 +13,7 @@ import java.util.Map;
  * @param key a hash of the pattern
  */
 public record HistorySettings(int key, String pattern, long maxAgeMillis, long maxBytes) {
-    static final String PREFIX = "amq.history.";
+    private static final String PREFIX = QueueKind.HISTORY.reservedName();
 
     private static final Duration DEFAULT_AGE = Duration.ofDays(1);
     private static final long DEFAULT_BYTES = 1L << 30;

@@ -13,7 +13,6 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_LIMIT;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.option.ConfigEntry;
@@ -80,15 +79,16 @@ public final class QueueSettings {
         this.arguments = new HashMap<>(queue.arguments());
         this.rule = settings.ruleOf(queue);
         DeadLetterSettings deadLetters = rule.deadLetterSettings();
-        settings.policiesOf(virtualHost).of(queue).reversed().forEach(each -> addPolicy(each, declared.stream()));
-        if (!declared.stream()) {
+        settings.policiesOf(virtualHost).of(queue).reversed().forEach(each -> addPolicy(each, queue.kind().policies()));
+        boolean mayDeadLetter = queue.kind().disposal() == QueueKind.Disposal.DEAD_LETTER;
+        if (mayDeadLetter) {
             addDeadLetterTargets(deadLetters);
         }
         boolean hasDefaults =
-                !declared.stream() && isCreatedByUse(queue) && !settings.receivesDeadLetters(queue.name());
+                hasSubscriptionDefaults(queue) && !settings.receivesDeadLetters(queue.name());
         this.defaultQueue = hasDefaults && !rule.has(DEAD_LETTER_ADDRESS)
                 && arguments.get(DEAD_LETTER_EXCHANGE) == null;
-        if (!declared.stream() && declared.deliveryLimit() == QueueOptions.NONE
+        if (mayDeadLetter && declared.deliveryLimit() == QueueOptions.NONE
                 && arguments.get(DELIVERY_LIMIT) == null) {
             addDeliveryLimit(deadLetters, declared.quorum());
             if (hasDefaults && !rule.has(MAX_DELIVERY_ATTEMPTS)
@@ -108,7 +108,8 @@ public final class QueueSettings {
             settings.histories().forEach(history -> history.retentionOf(queue.name()).forEach(
                     (name, value) -> set(name, value, new Source(Origin.ADDRESS_SETTINGS, history.pattern()))));
         }
-        this.options = declared.withArguments(queue, arguments, deadLetters.redelivery(), defaultQueue);
+        this.options = declared.withArguments(queue, arguments, deadLetters.redelivery(), defaultQueue,
+                settings.deadLettersByTopic(queue));
         // The broker would create the target of a dead letter or a divert again at once.
         boolean deletable = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
                 && !settings.receivesDeadLetters(queue.name())
@@ -116,12 +117,20 @@ public final class QueueSettings {
         this.autoDeleteMillis = deletable ? rule.find(AUTO_DELETE_DELAY).map(Duration::toMillis).orElse(0L) : 0;
     }
 
-    /** Whether the queue is auto-created or a subscription. Replies stay private, and links keep their messages. */
-    private static boolean isCreatedByUse(QueueSpec queue) {
-        return (Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
-                || queue.routingType() == RoutingType.MULTICAST)
-                && !queue.address().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                && queue.kind() != QueueKind.LINK;
+    /** The subscribers of a temporary topic have none, because replies stay private. */
+    private static boolean hasSubscriptionDefaults(QueueSpec queue) {
+        return queue.kind().defaults() != QueueKind.Defaults.NEVER
+                && (queue.isSubscription() || Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED)))
+                && !queue.address().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX);
+    }
+
+    /** Returns the options of a queue whose declaration is valid and has no selector. */
+    public static QueueOptions optionsOf(AddressSettings settings, String virtualHost, QueueSpec queue) {
+        try {
+            return new QueueSettings(settings, virtualHost, queue, QueueOptions.parse(queue, virtualHost)).options;
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
     }
 
     /** Returns a new queue's declaration with the arguments that the broker fixes at its creation. */
@@ -133,7 +142,7 @@ public final class QueueSettings {
             int offset = JMS_DEFAULT_PRIORITY - declared.maxPriority() / 2;
             result = offset > 0 ? result.with(QueueOptions.PRIORITY_OFFSET, offset) : result;
         }
-        if (declared.stream() || ownership.is(Ownership.Kind.INTERNAL) || ownership.is(Ownership.Kind.TEMPORARY)
+        if (queue.kind().defaults() == QueueKind.Defaults.NEVER || ownership.is(Ownership.Kind.TEMPORARY)
                 || settings.receivesDeadLetters(queue.name())) {
             return result;
         }
@@ -146,11 +155,13 @@ public final class QueueSettings {
                 : result;
     }
 
-    private void addPolicy(AddressPolicy policy, boolean stream) {
+    private void addPolicy(AddressPolicy policy, QueueKind.Policies scope) {
         Origin origin = policy.source().operator() ? Origin.OPERATOR_POLICY : Origin.POLICY;
         policy.arguments().forEach((name, value) -> {
             Object before = arguments.get(name);
-            boolean applies = stream ? STREAM_POLICY_ARGUMENTS.contains(name) : !StreamArguments.requiresStream(name);
+            boolean applies = scope == QueueKind.Policies.STREAMS
+                    ? STREAM_POLICY_ARGUMENTS.contains(name)
+                    : !StreamArguments.requiresStream(name);
             if (applies && (before == null || isStricter(name, value, before))) {
                 set(name, value, new Source(origin, policy.source().name()));
             }

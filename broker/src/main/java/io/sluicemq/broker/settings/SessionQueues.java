@@ -17,7 +17,7 @@ public final class SessionQueues {
             ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"),
             QueueKind.RETAINED);
 
-    static final String PREFIX = "amq.mqtt.";
+    private static final String PREFIX = QueueKind.SESSION.reservedName();
 
     private SessionQueues() {}
 

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Comparator;
 import java.util.List;
@@ -25,9 +24,11 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
 
     /** Returns a queue's policy and operator policy, in that order. */
     public List<AddressPolicy> of(QueueSpec queue) {
-        return policies.isEmpty() || !queue.kind().has(QueueKind.Rule.POLICIES)
-                ? List.of()
-                : matching(queue.isStream() ? "streams" : queue.type() + "_queues", queue.name());
+        return policies.isEmpty() ? List.of() : switch (queue.kind().policies()) {
+            case QUEUES -> matching(queue.type() + "_queues", queue.name());
+            case STREAMS -> matching("streams", queue.name());
+            case NONE -> List.of();
+        };
     }
 
     /** Returns an exchange's policy, if it has one. */

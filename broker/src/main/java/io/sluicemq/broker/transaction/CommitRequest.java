@@ -231,7 +231,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onAdmitted() {
         for (QueueProxy target : targets()) {
-            if (target.queue().kind() == QueueKind.DEFERRAL && target.queue().isRemoved()) {
+            if (target.queue().kind().disposal() == QueueKind.Disposal.FORWARD && target.queue().isRemoved()) {
                 release(here.loop(), null);
                 onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
                 return;

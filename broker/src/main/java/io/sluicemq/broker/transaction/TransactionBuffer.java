@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -355,7 +356,7 @@ final class TransactionBuffer {
         QueueOptions options = queue.queue().options();
         return !options.exclusive() && !options.deletedWithConnection()
                 && !queue.ownership().is(Ownership.Kind.TEMPORARY) && !queue.ownership().is(Ownership.Kind.INTERNAL)
-                && spec.kind().isDeclaredByClients() && !spec.autoDelete()
+                && spec.kind().allows(QueueOperation.DECLARE) && !spec.autoDelete()
                 && spec.routingType() == RoutingType.ANYCAST;
     }
 

@@ -474,6 +474,7 @@ final class XaBranch {
 
     XaBranchView view() {
         return new XaBranchView(registry.host(), xid, user, label(), ageMillis(), sends, acknowledgements,
-                queues.stream().filter(each -> each.kind() != QueueKind.HISTORY).map(Queue::name).sorted().toList());
+                queues.stream().filter(each -> each.kind().visibility() != QueueKind.Visibility.HIDDEN).map(Queue::name)
+                        .sorted().toList());
     }
 }

@@ -251,7 +251,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
                     .computeIfAbsent(branch, _ -> new ArrayList<>())
                     .add(new XaParticipant.Holdings(
                             Set.of(byId.get(queue.id())),
-                            queue.spec().kind() == QueueKind.HISTORY ? 0 : hold.sends().size(),
+                            queue.spec().kind().visibility() == QueueKind.Visibility.HIDDEN ? 0 : hold.sends().size(),
                             hold.acknowledged().size(), 0, 0)));
         }
         List<XaRecord.Branch> records = recovery.xaBranches(host);

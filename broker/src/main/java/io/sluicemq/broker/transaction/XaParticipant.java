@@ -216,7 +216,8 @@ final class XaParticipant {
                 batches.putIfAbsent(queue, NO_SENDS);
             }
         }
-        long sends = batches.entrySet().stream().filter(each -> each.getKey().kind() != QueueKind.HISTORY)
+        long sends = batches.entrySet().stream()
+                .filter(each -> each.getKey().kind().visibility() != QueueKind.Visibility.HIDDEN)
                 .mapToLong(each -> each.getValue().messages().size()).sum();
         Function<Queue, SlicedTask.Step> hold = queue -> {
             AdmittedTransaction.Batch batch = requireNonNull(batches.get(queue));

@@ -54,7 +54,7 @@ class BridgeQueueTest {
                 client, new BridgeConsumerSpec(SPEC.queue(), "link", "b", List.of(), 2, null, 1000, false), 1);
 
         assertThat(link.texts()).containsExactly("wanted");
-        assertThat(client.depth(SPEC.queue())).isZero();
+        assertThat(broker.queue(SPEC.queue()).gauges().ready()).isZero();
     }
 
     @Test

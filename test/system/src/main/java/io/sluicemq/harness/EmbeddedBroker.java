@@ -10,8 +10,12 @@ import io.sluicemq.testkit.FileTrees;
 import io.sluicemq.testkit.PagingFault;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Base64;
 import java.util.List;
 import java.util.function.UnaryOperator;
 
@@ -39,7 +43,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
 
     /** Starts a broker that allows anonymous logins. */
     public static EmbeddedBroker start() {
-        return start(builder -> builder.anonymousLogin(true));
+        return start(builder -> builder.anonymousLogin(true).httpPort(0));
     }
 
     public static EmbeddedBroker start(UnaryOperator<SluiceMQBuilder> settings) {
@@ -90,6 +94,16 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     /** Lets the transient messages of an existing queue raise a memory alarm. */
     public PagingFault refusePaging(String queue) {
         return PagingFault.inject(broker, queue);
+    }
+
+    /** Sends a DELETE request for a path below {@code /api/queues/%2F/}. Only operators may change internal queues. */
+    public void deleteAsOperator(String path) throws IOException {
+        HttpURLConnection request = (HttpURLConnection) URI.create(broker.httpUri().orElseThrow())
+                .resolve("/api/queues/%2F/" + path).toURL().openConnection();
+        request.setRequestMethod("DELETE");
+        request.setRequestProperty("Authorization",
+                "Basic " + Base64.getEncoder().encodeToString("guest:guest".getBytes(StandardCharsets.UTF_8)));
+        request.getInputStream().close();
     }
 
     public long failedTasks() {

@@ -117,7 +117,7 @@ final class HistoryRecorder implements PublishObserver {
         if (id != null) {
             deadLetter.historyId(id.nextHop());
         }
-        if (source.kind() == QueueKind.DEFERRAL) {
+        if (source.kind().disposal() == QueueKind.Disposal.FORWARD) {
             return; // its send has the route
         }
         if (id != null) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
@@ -27,6 +28,10 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
 
     /** Returns null if the user may read the queue. */
     BrokerError.@Nullable AccessRefused checkRead(String queue);
+
+    /** Returns why the user cannot perform an operation on a queue, or null. */
+    @Nullable
+    BrokerError check(QueueOperation operation, String queue);
 
     /** The steps of a publish, which a bridge runs separately. */
     interface Producers extends ProducerOperations {

@@ -4,6 +4,7 @@ import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -47,7 +48,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         Queue queue = proxy.queue();
-        boolean watched = isLinkable(proxy) && !queue.options().stream()
+        boolean watched = isLinkable(proxy) && queue.kind().allows(QueueOperation.TRANSFER)
                 && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()));
         if (watched) {
             loop.execute(() -> add(proxy));

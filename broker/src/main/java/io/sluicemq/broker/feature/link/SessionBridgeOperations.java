@@ -11,6 +11,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -109,8 +110,9 @@ public final class SessionBridgeOperations implements BridgeOperations, HostExte
             callback.onFailure(session.host().noQueue(spec.queue()));
         } else if (queue.queue().isLockedFor(session) || isPrivate(queue)) {
             callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
-        } else if (queue.refuseIfStream("links that take its messages") instanceof BrokerError unsupported) {
-            callback.onFailure(unsupported);
+        } else if (!ownQueues.contains(spec.queue())
+                && session.check(QueueOperation.TRANSFER, spec.queue()) instanceof BrokerError refusal) {
+            callback.onFailure(refusal);
         } else if (checkName(spec.link() + spec.peerNode(), callback)) {
             BridgeConsumerProxy proxy = new BridgeConsumerProxy(this, queue, spec, target);
             resources.add(proxy);

@@ -172,7 +172,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     /** Returns the route to a queue or, if there is none, to the anycast address with its name. Otherwise null. */
     private @Nullable RoutingResult route(String name) {
         RoutingTable<QueueProxy> table = host.table();
-        if (table.queue(name) instanceof QueueProxy found) {
+        if (table.target(name) instanceof QueueProxy found) {
             return RoutingResult.of(found);
         }
         TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();

@@ -247,12 +247,12 @@ public final class DeadLetterPublisher {
 
         @Override
         protected @Nullable CapacityAccount deferredIn() {
-            return source.queue().kind() == QueueKind.DEFERRAL ? source.queue().account() : null;
+            return source.queue().kind().disposal() == QueueKind.Disposal.FORWARD ? source.queue().account() : null;
         }
 
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long uncharge(boolean forAnother) {
-            if (uncharged || source.queue().kind() == QueueKind.DEFERRAL) {
+            if (uncharged || source.queue().kind().disposal() == QueueKind.Disposal.FORWARD) {
                 return 0;
             }
             uncharged = true;
@@ -330,7 +330,8 @@ public final class DeadLetterPublisher {
                 router.reroute(abandon());
                 return;
             }
-            context.counters().add(Counter.DEAD_LETTERED, source.queue().kind() == QueueKind.DEFERRAL ? 0 : 1);
+            context.counters().add(Counter.DEAD_LETTERED,
+                    source.queue().kind().disposal() == QueueKind.Disposal.FORWARD ? 0 : 1);
             reserved = takeReserved();
             RoutingResult route = RoutingResult.of(targets);
             route.fanOut(message(), 0, context.memory());

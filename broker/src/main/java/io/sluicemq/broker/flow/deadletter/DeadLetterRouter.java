@@ -25,6 +25,7 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -106,13 +107,19 @@ final class DeadLetterRouter {
         Queue queue = source.queue();
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
-        QueueOptions options = queue.options();
+        QueueSpec spec = queue.options().deadLettersByTopic()
+                ? host.settings().asSubscriptionOf(message.arrivalAddress(queue.id()), queue.spec())
+                : queue.spec();
+        QueueOptions options =
+                spec.equals(queue.spec())
+                        ? queue.options()
+                        : QueueSettings.optionsOf(host.settings(), host.name(), spec);
         RoutingTable<QueueProxy> table = host.table();
         // No user chose to discard a message that this or a linked broker refuses.
         boolean refused = source.rejection().description() != null;
-        if (!options.deadLetters(reason)) {
+        if (!options.hasDeadLetterTarget(reason)) {
             // A reload removed the address, or recovery completes a committed rejection.
-            if (refused) {
+            if (refused && !queue.options().deadLettersByTopic()) {
                 hold(source, table, "the queue no longer has a dead-letter address for a refused message");
             } else {
                 publisher.drop(source);
@@ -121,11 +128,11 @@ final class DeadLetterRouter {
         }
         String routingKey = options.deadLetterRoutingKey(reason);
         if (routingKey != null && "".equals(options.deadLetterExchange(reason)) && !table.hasDefaultRoute(routingKey)
-                && options.deadLettersAtLeastOnce(reason) && createOnDemand.test(queue.spec(), routingKey)) {
+                && options.deadLettersAtLeastOnce(reason) && createOnDemand.test(spec, routingKey)) {
             keep(source, table);
             return;
         }
-        boolean deferred = queue.kind() == QueueKind.DEFERRAL;
+        boolean deferred = queue.kind().disposal() == QueueKind.Disposal.FORWARD;
         Message deadLetter = deferred
                 ? message.forwarded(message.path(), message.deaths()).publisherId(message.publisherId())
                         .scope(DeferralQueue.scopeOf(queue.name()))
@@ -175,7 +182,7 @@ final class DeadLetterRouter {
     private void submit(SourceMessage source, RoutingTable<QueueProxy> table, Message deadLetter, RoutingResult route,
             boolean atLeastOnce) {
         List<QueueProxy> targets = usableTargets(route, deadLetter, source.reason(), atLeastOnce);
-        if (targets.isEmpty() && atLeastOnce && source.queue().kind() != QueueKind.DEFERRAL) {
+        if (targets.isEmpty() && atLeastOnce && source.queue().kind().disposal() != QueueKind.Disposal.FORWARD) {
             hold(source, table, "exchange '" + deadLetter.exchange() + "' has no usable route for key '"
                     + deadLetter.routingKey() + "'");
         } else if (targets.isEmpty()) {
@@ -241,7 +248,7 @@ final class DeadLetterRouter {
         List<QueueProxy> targets = new ArrayList<>();
         for (QueueProxy each : route.targets()) {
             Queue target = each.queue();
-            if (target.kind() == QueueKind.DEFERRAL || atLeastOnce && target.isRemoved()) {
+            if (atLeastOnce && target.isRemoved()) {
                 continue;
             }
             if (reason == DeadLetterEvent.Reason.REJECTED

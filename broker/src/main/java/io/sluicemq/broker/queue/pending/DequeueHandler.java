@@ -69,7 +69,7 @@ public final class DequeueHandler {
      */
     public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, @Nullable Completion completion) {
         // A deferral queue uses expiry to pass its messages on to their address.
-        boolean passesOn = reason == RemovalReason.EXPIRED && queue.kind() == QueueKind.DEFERRAL;
+        boolean passesOn = reason == RemovalReason.EXPIRED && queue.kind().disposal() == QueueKind.Disposal.FORWARD;
         countRemoved(passesOn ? RemovalReason.MOVED : reason, 1);
         queue.observers().onRemoved(entry, passesOn ? RemovalReason.MOVED : reason);
         if (!entry.isDelivering()) { // a pre-settled entry has yet to reach its consumer

@@ -99,7 +99,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.loop = services.loop();
         this.clock = new SteadyClock(loop);
         this.memory = services.memory();
-        this.services = kind == QueueKind.HISTORY ? services.uncounted() : services;
+        this.services = kind.visibility() == QueueKind.Visibility.HIDDEN ? services.uncounted() : services;
         this.journal = journal;
         this.deadLetters = deadLetters;
         this.ready = new ReadyMessages(definition.options().maxPriority(), definition.options().priorityOffset());

@@ -150,7 +150,7 @@ public final class CapacityAccount {
         return kind;
     }
 
-    /** Returns the queueKind of its queue, or null for any other kind of account. */
+    /** Returns the kind of its queue, or null for any other kind of account. */
     public @Nullable QueueKind queueKind() {
         return queueKind;
     }
@@ -365,7 +365,7 @@ public final class CapacityAccount {
     public boolean canEverFit(long bytes, long messages) {
         AddressLimits all = baseLimits();
         return (bytes <= maxBytes(all) && messages <= maxMessages(all))
-                || queueKind == QueueKind.DEFERRAL;
+                || (queueKind != null && queueKind.account() == QueueKind.Account.WAITING);
     }
 
     // ---- producer credit

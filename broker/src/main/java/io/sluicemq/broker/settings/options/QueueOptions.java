@@ -70,7 +70,8 @@ public record QueueOptions(
         @Nullable String lastValueKey,
         boolean nonDestructive,
         int priorityOffset,
-        boolean usesDefaultDeadLetterQueue) {
+        boolean usesDefaultDeadLetterQueue,
+        boolean deadLettersByTopic) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
@@ -102,12 +103,12 @@ public record QueueOptions(
 
     /** Returns the options that the queue has with the valid arguments that policies and address settings add. */
     public QueueOptions withArguments(QueueSpec spec, Map<String, @Nullable Object> arguments,
-            RedeliveryBackoff backoff, boolean defaultQueue) {
+            RedeliveryBackoff backoff, boolean defaultQueue, boolean byTopic) {
         try {
-            return arguments.equals(spec.arguments()) && backoff.equals(redelivery) && !defaultQueue
+            return arguments.equals(spec.arguments()) && backoff.equals(redelivery) && !defaultQueue && !byTopic
                     ? this
                     : parse(new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments),
-                            "", _ -> filter, filter, backoff, defaultQueue);
+                            "", _ -> filter, filter, backoff, defaultQueue, byTopic);
         } catch (InvalidQueueArgumentException e) {
             throw new IllegalStateException("a validated policy is invalid: " + e.error(), e);
         }
@@ -141,8 +142,12 @@ public record QueueOptions(
         return deadLetterExchange != null || expiryAddress != null;
     }
 
-    /** Returns whether messages removed for this reason are dead-lettered. */
+    /** Returns whether messages removed for this reason are dead-lettered, or may be because of their topics. */
     public boolean deadLetters(DeadLetterEvent.Reason reason) {
+        return hasDeadLetterTarget(reason) || deadLettersByTopic;
+    }
+
+    public boolean hasDeadLetterTarget(DeadLetterEvent.Reason reason) {
         return deadLetterExchange != null || targetQueue(reason) != null;
     }
 
@@ -206,14 +211,14 @@ public record QueueOptions(
             throws InvalidQueueArgumentException {
         MessageFilter bridgeFilter =
                 BridgeQueueSpec.linkOf(spec) instanceof String link ? new BridgeQueueFilter(link) : null;
-        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET, false);
+        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET, false, false);
     }
 
     /** @param filter replaces {@code x-filter}, unless it is null */
     private static QueueOptions parse(
             QueueSpec spec, String virtualHost, @Nullable Function<String, @Nullable MessageFilter> filters,
             @Nullable MessageFilter filter,
-            RedeliveryBackoff redelivery, boolean defaultQueue) throws InvalidQueueArgumentException {
+            RedeliveryBackoff redelivery, boolean defaultQueue, boolean byTopic) throws InvalidQueueArgumentException {
         ArgumentReader declared = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
         // These arguments must be valid even if an alias overrides them.
         overflow(declared);
@@ -273,7 +278,8 @@ public record QueueOptions(
                 in.text(in.has("x-last-value-key") ? "x-last-value-key" : DEFAULT_LAST_VALUE_KEY),
                 in.flag(in.has("x-non-destructive") ? "x-non-destructive" : DEFAULT_NON_DESTRUCTIVE),
                 (int) in.number(PRIORITY_OFFSET, 0, 0, 255),
-                defaultQueue);
+                defaultQueue,
+                byTopic);
     }
 
     private static OverflowPolicy overflow(ArgumentReader in) throws InvalidQueueArgumentException {

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
@@ -301,7 +302,8 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("waiting_producers", queue.blockedProducers());
         subscription.topics().forEach(json.putArray("topics")::add);
         List<String> problems = new ArrayList<>(health.problemsOf(queue));
-        if (queue.consumers() == 0 && queue.readyMessages() > 0 && !queue.descriptor().spec().isStream()
+        if (queue.consumers() == 0 && queue.readyMessages() > 0
+                && queue.descriptor().spec().kind().has(QueueKind.Rule.AWAITS_CONSUMERS)
                 && !problems.contains("no consumer")) {
             problems.add("no consumer");
         }

@@ -149,10 +149,9 @@ final class MqttProducer extends ParkingProducer {
 
     /** @param parked the number of parked publishes before this one */
     private void onRouted(Message message, Ack ack, PublishResult result, int parked) {
-        boolean retain = message.scope() == AddressScope.RETAINED;
         if (result instanceof PublishRefusal refusal) {
             ack.setError(explain(refusal, message));
-        } else if (result.queueCount() == (retain ? 1 : 0) && ack.type == Packet.PUBACK) {
+        } else if (!result.hasRecipients() && ack.type == Packet.PUBACK) {
             ack.reason = ReasonCode.NO_SUBSCRIBERS;
         }
         if (parkedMessages() > parked) {

@@ -57,8 +57,8 @@ final class MqttSubscriptions {
     private static final byte[] NO_IDS = {};
     private static final Comparator<Subscription> BY_IDENTIFIER = Comparator.comparingLong(Subscription::options);
 
-    /** For a message whose subscription has ended since it was queued, or that was sent to the queue itself. */
-    private static final DeliveryTracker.Match UNSUBSCRIBED = new DeliveryTracker.Match(1, false, NO_IDS);
+    /** For a message whose subscription has ended since it was queued. Any higher QoS may never have been granted. */
+    private static final DeliveryTracker.Match UNSUBSCRIBED = new DeliveryTracker.Match(0, false, NO_IDS);
 
     private final MqttConnection connection;
     private final ResumableSession state;
@@ -247,6 +247,7 @@ final class MqttSubscriptions {
                 connection.session().connectionMemory().adjust(bytesOf(key));
             }
             system.startUpdates(key);
+            retained.update(subscription);
             consume(subscription, callback);
         }, callback::onFailure));
     }

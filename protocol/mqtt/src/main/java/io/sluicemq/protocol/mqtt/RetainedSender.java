@@ -34,7 +34,7 @@ final class RetainedSender {
 
     private static final class Search {
         final String key;
-        final DeliveryTracker.Match match;
+        DeliveryTracker.Match match;
         final RetainedMessages.Snapshot snapshot;
         boolean awaitsBacklog;
         /** The topics of the messages that the client does not have yet, in ascending order, with a packet identifier or 0. */
@@ -87,6 +87,13 @@ final class RetainedSender {
             }
             done.run();
         });
+    }
+
+    /** Applies the options of a repeated subscription to the messages that its predecessor has yet to send. */
+    void update(Subscription subscription) {
+        if (subscription.group().isEmpty() && searches.get(subscription.key()) instanceof Search search) {
+            search.match = MqttSubscriptions.retainedMatch(subscription);
+        }
     }
 
     boolean has(String key) {

@@ -191,6 +191,11 @@ public final class InteropFixture {
         return queue;
     }
 
+    /** Deletes the queue of retained messages after the test, which must have created it. */
+    public void deleteRetainedAfterTest() {
+        closing(() -> embedded().deleteAsOperator("amq.retained"));
+    }
+
     /** A transient exchange. */
     public String exchange(BuiltinExchangeType type) throws IOException, TimeoutException {
         return exchange(type.getType(), Map.of());

@@ -106,7 +106,7 @@ class MqttTest {
 
     @Test
     void shouldApplyNoLocalAndHideDollarTopicsFromLeadingWildcards() throws IOException {
-        lab.deleteAfterTest("amq.retained");
+        lab.deleteRetainedAfterTest();
         RawMqttClient client = subscriber("+/" + t, 4 | 8);
         client.send("a/" + t, QOS1, "own");
         RawMqttClient other = connect();
@@ -168,6 +168,7 @@ class MqttTest {
 
     @Test
     void shouldKeepToTheReceiveMaximumAndTheMaximumPacketSize() throws IOException {
+        lab.deleteAfterTest("DLQ"); // receives the message that is too large
         RawMqttClient client = connect("", true, "2100012700000080", null, false);
         client.subscribe(t, 1, "");
         RawMqttClient publisher = connect();
@@ -183,7 +184,7 @@ class MqttTest {
     @Test
     void shouldSendRetainedMessagesAsTheOptionsAsk() throws IOException {
         RawMqttClient publisher = connect();
-        lab.deleteAfterTest("amq.retained");
+        lab.deleteRetainedAfterTest();
         String large = "x".repeat(300_000);
         for (String[] each : new String[][] {{"/a", "old"}, {"/a", "new"}, {"/b", "gone"}, {"/b", ""}, {"/c", large}}) {
             publisher.send(t + each[0], QOS1 | RETAIN, each[1]);

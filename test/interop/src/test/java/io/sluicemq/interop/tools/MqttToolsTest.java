@@ -36,7 +36,7 @@ class MqttToolsTest {
     @ValueSource(strings = {"31", "311", "5"})
     void shouldServeTheMosquittoTools(String version, InteropFixture lab) throws Exception {
         ExternalClientProcess.assumeInstalled("mosquitto_pub", "mosquitto-clients");
-        lab.deleteAfterTest("amq.retained");
+        lab.deleteRetainedAfterTest();
         String topic = "mosquitto/" + version;
         String common = " -h 127.0.0.1 -p %d -u guest -P guest -V %s -t %s -q 2 ".formatted(
                 lab.broker().port(), version, topic);
