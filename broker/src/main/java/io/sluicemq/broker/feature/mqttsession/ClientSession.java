@@ -7,7 +7,6 @@ import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.SessionRecord;
-import io.sluicemq.broker.settings.SessionQueues;
 import io.vavr.collection.HashMap;
 import java.util.ArrayList;
 import java.util.Comparator;

@@ -10,7 +10,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.session.ServerSession;
-import io.sluicemq.broker.settings.SessionQueues;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;

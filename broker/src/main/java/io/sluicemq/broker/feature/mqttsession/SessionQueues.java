@@ -1,4 +1,4 @@
-package io.sluicemq.broker.settings;
+package io.sluicemq.broker.feature.mqttsession;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -11,9 +11,9 @@ import java.util.Map;
 import java.util.UUID;
 
 /** Names the queues of resumable sessions and of retained messages. No client can declare these names. */
-public final class SessionQueues {
+final class SessionQueues {
     /** A last-value queue whose key is the topic. */
-    public static final QueueSpec RETAINED = new QueueSpec(
+    static final QueueSpec RETAINED = new QueueSpec(
             ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"),
             QueueKind.RETAINED);
 
@@ -21,12 +21,12 @@ public final class SessionQueues {
 
     private SessionQueues() {}
 
-    public static String ofClient(String clientId) {
+    static String ofClient(String clientId) {
         return name(SubscriptionQueueName.MQTT_SESSION + clientId);
     }
 
     /** The group becomes one word, so that no two pairs have the same name. */
-    public static String ofGroup(String group, String key) {
+    static String ofGroup(String group, String key) {
         return name(PREFIX + "shared." + group.replace("%", "%25").replace(".", "%2E") + "." + key);
     }
 
