@@ -262,6 +262,13 @@ tests:
       - {series: 'sluicemq_messages_quarantined_total{instance="good"}', values: 0+0x20}
     promql_expr_test:
       - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQMessagesQuarantined",instance="bad"}', value: 1}]}
+  - name: JournalCorrupt
+    interval: 1m
+    input_series:
+      - {series: 'sluicemq_journal_corrupt_segments{instance="bad"}', values: 1+0x20}
+      - {series: 'sluicemq_journal_corrupt_segments{instance="good"}', values: 0+0x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SluiceMQJournalCorrupt",instance="bad"}', value: 1}]}
   - name: ConnectionsRefused
     interval: 1m
     input_series:

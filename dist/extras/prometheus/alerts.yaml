@@ -260,6 +260,14 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} corrupt messages were removed from their queues since startup"
           runbook: docs/guides/runbook.md#sluicemqmessagesquarantined
+      - alert: SluiceMQJournalCorrupt
+        expr: sluicemq_journal_corrupt_segments > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value | humanize }} journal segments with live messages are corrupt"
+          runbook: docs/guides/runbook.md#sluicemqjournalcorrupt
       - alert: SluiceMQConnectionsRefused
         expr: sum by (job, instance, listener) (increase(sluicemq_listener_refused_total[10m])) > 0
         for: 0m

@@ -80,7 +80,8 @@ final class ServerMetricsCollector {
                 segments.stream().mapToLong(each -> each.end() - each.start()).sum(),
                 segments.stream().mapToLong(SegmentUsage::retainedBytes).sum(),
                 journal.options().maxBytes() == 0 ? -1 : journal.options().maxBytes(), freeBytes(),
-                journal.options().diskFreeLimitBytes());
+                journal.options().diskFreeLimitBytes(), journal.scrubber().verifiedBytes(),
+                journal.scrubber().corruptSegments());
     }
 
     private long freeBytes() {

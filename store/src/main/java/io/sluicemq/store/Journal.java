@@ -60,6 +60,7 @@ public final class Journal {
     private final JournalWriter writer;
     private final SegmentRecycler recycler;
     private final CheckpointWriter checkpointer;
+    private final JournalScrubber scrubber;
     private final List<JournalReader> readers = new ArrayList<>();
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
     private final List<SegmentPin> pins = new CopyOnWriteArrayList<>();
@@ -70,7 +71,7 @@ public final class Journal {
     private final ConcurrentLinkedQueue<SyncWaiter> syncWaiters = new ConcurrentLinkedQueue<>();
     private volatile long durable;
     private volatile boolean housekeeperAwaitsSync;
-    private volatile Consumer<IOException> readFailureListener = failure -> {};
+    private volatile @Nullable Consumer<IOException> readFailureListener;
     private @Nullable JournalCompactor compactor;
     /** This field and the next two are confined to the housekeeping thread. */
     private boolean fullLogged;
@@ -80,6 +81,7 @@ public final class Journal {
     private volatile JournalWorkerScheduler.@Nullable Worker writerWorker;
     private volatile JournalWorkerScheduler.@Nullable Worker housekeeperWorker;
     private volatile JournalWorkerScheduler.@Nullable Worker checkpointWorker;
+    private volatile JournalWorkerScheduler.@Nullable Worker scrubWorker;
     private final List<JournalWorkerScheduler.Worker> readerWorkers = new ArrayList<>();
 
     private Journal(Disk disk, JournalOptions options, JournalWorkerScheduler workers, JournalRecovery recovery) {
@@ -99,6 +101,7 @@ public final class Journal {
         this.writer = new JournalWriter(this, disk, options, workers, tail, recovery.end());
         this.checkpointer = new CheckpointWriter(this, disk, recovery.checkpoints(), recovery.corruptCheckpoints());
         this.recycler = new SegmentRecycler(this, disk, options.segmentBytes(), workers.nanoTime());
+        this.scrubber = new JournalScrubber(this, disk, segments, workers.nanoTime());
         this.durable = recovery.end();
         for (int i = 0; i < options.readers(); i++) {
             readers.add(new JournalReader(this, disk, segments, options));
@@ -186,7 +189,8 @@ public final class Journal {
 
     /**
      * Sets the listener for corrupt or unreadable segments. It runs on a journal thread, before the reader learns of
-     * the failure and while the segment cannot be deleted. It may block.
+     * the failure and while the segment cannot be deleted. It may block. A journal that has a listener when it
+     * starts also runs its {@link JournalScrubber}.
      */
     public void setReadFailureListener(Consumer<IOException> listener) {
         readFailureListener = listener;
@@ -212,6 +216,9 @@ public final class Journal {
         checkpointer.setWorker(checkpointWorker);
         housekeeperWorker = workers.start("journal-housekeeper", housekeeper);
         writerWorker = workers.start("journal-writer", writer);
+        if (readFailureListener != null) {
+            scrubWorker = workers.start("journal-scrubber", scrubber::step);
+        }
     }
 
     /**
@@ -222,6 +229,10 @@ public final class Journal {
         JournalState before = state.getAndUpdate(now -> now.isFinal() ? now : JournalState.CLOSED);
         if (before.kind() == JournalState.Kind.CLOSED || housekeeper == null) {
             return;
+        }
+        if (scrubWorker instanceof JournalWorkerScheduler.Worker worker) {
+            scrubber.close();
+            stop(worker);
         }
         checkpointer.close();
         stop(Objects.requireNonNull(checkpointWorker));
@@ -392,6 +403,10 @@ public final class Journal {
         return new CorruptJournalException(disk.location(), SegmentHeader.fileName(start), position - start, detail);
     }
 
+    public JournalScrubber scrubber() {
+        return scrubber;
+    }
+
     public JournalSpace space() {
         return space;
     }
@@ -499,6 +514,10 @@ public final class Journal {
         readers.get(request.client.loop().index() % readers.size()).add(request);
     }
 
+    long nanoTime() {
+        return workers.nanoTime();
+    }
+
     long journalId() {
         return journalId;
     }
@@ -574,7 +593,9 @@ public final class Journal {
     }
 
     void onReadFailed(IOException failure) {
-        readFailureListener.accept(failure);
+        if (readFailureListener instanceof Consumer<IOException> listener) {
+            listener.accept(failure);
+        }
     }
 
     void wakeWriter() {

@@ -121,7 +121,13 @@ public final class JournalBackup implements Closeable {
                 return isSuccessorMissing(start, scanner.payload().getLong()) ? Long.MAX_VALUE : end;
             }
             if (found == SegmentScanner.ScanResult.NONE) {
-                long proof = scanner.trailingData().provenBy();
+                boolean unreadable = scanner.isUnreadable();
+                SegmentScanner.TrailingData rest = scanner.trailingData();
+                long proof = rest.provenBy();
+                if (unreadable && proof < 0) {
+                    // The copy's marker follows the damage, so that the verification reports it.
+                    return end + JournalRecordFormat.aligned(Math.toIntExact(rest.bytes()));
+                }
                 // If the writer has only advanced, the record at the end is complete by now.
                 if (proof < 0 || scanner(start, end).next() != SegmentScanner.ScanResult.NONE) {
                     return end;

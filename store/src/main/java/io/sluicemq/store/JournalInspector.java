@@ -196,8 +196,11 @@ public final class JournalInspector {
             boolean isSpare)
             throws IOException {
         long offset = scanner.position() - segment.start;
+        boolean unreadable = scanner.isUnreadable();
         SegmentScanner.TrailingData leftover = scanner.trailingData();
-        if (mustBeSealed) {
+        if (unreadable) {
+            reportCorruption(file.name(), offset, "unreadable sector");
+        } else if (mustBeSealed) {
             reportCorruption(file.name(), offset, "invalid record, followed by later segments");
         } else if (leftover.provenBy() >= 0) {
             reportCorruption(file.name(), offset, "invalid record, although the record at offset "

@@ -28,6 +28,9 @@ final class JournalReader implements JournalWorkerScheduler.Step {
     /** Reading through a gap of this size costs about as much as a separate read. */
     private static final int MAX_GAP_BYTES = 16 << 10;
 
+    /** A bad sector fails reads like a temporary error for this long, and is then reported as corruption. */
+    static final long UNREADABLE_GRACE_NANOS = 9_000_000_000L;
+
     private final Journal journal;
     private final Disk disk;
     private final ActiveSegmentList segments;
@@ -177,8 +180,25 @@ final class JournalReader implements JournalWorkerScheduler.Step {
             return read(segment, position, request);
         } catch (CorruptJournalException e) {
             windowSegment = null;
-            return read(segment, position, request);
         }
+        try {
+            return read(segment, position, request);
+        } catch (CorruptJournalException e) {
+            windowSegment = null;
+            if (mayBecomeReadable(segment, position)) {
+                throw new IOException(segment.fileName() + " has an unreadable sector at or after offset " + e.offset());
+            }
+            throw e;
+        }
+    }
+
+    private boolean mayBecomeReadable(JournalSegment segment, long position) throws IOException {
+        if (!file(segment).isUnreadable(position - segment.start, segment.end - position)) {
+            return false;
+        }
+        long since = Objects.requireNonNullElse(segment.unreadableSinceNanos, journal.nanoTime());
+        segment.unreadableSinceNanos = since;
+        return journal.nanoTime() - since < UNREADABLE_GRACE_NANOS;
     }
 
     private boolean read(JournalSegment segment, long position, JournalReadRequest request) throws IOException {

@@ -242,6 +242,9 @@ final class JournalRecovery {
     private void endAt(JournalSegment segment, SegmentScanner scanner, int index) throws IOException {
         long hole = scanner.position();
         String file = segment.fileName();
+        if (scanner.isUnreadable()) {
+            throw corrupt(file, hole - segment.start, "unreadable sector");
+        }
         SegmentScanner.TrailingData leftover = scanner.trailingData();
         if (leftover.provenBy() >= 0) {
             throw corrupt(file, hole - segment.start, "invalid record, although the record at offset "

@@ -53,7 +53,7 @@ public final class JournalSalvage {
     /**
      * Reads all files of a journal.
      *
-     * @throws IOException if a file is unreadable or has another format version, or no file has an intact header
+     * @throws IOException if the device fails, a file has another format version, or no file has an intact header
      */
     public static JournalSalvage scan(Path directory) throws IOException {
         JournalSalvage salvage = new JournalSalvage(directory);
@@ -154,6 +154,7 @@ public final class JournalSalvage {
     /** Whether a crash or a shutdown can leave an unsealed segment in this state. */
     private boolean isRegularEnd(SalvagedSegment last, @Nullable SalvagedSegment later) {
         return last.dataEnd >= checkpointPosition()
+                && !last.endsUnreadable
                 && last.segment.end > last.dataEnd
                 && last.segment.sizeBytes() % SegmentHeader.BYTES == 0
                 && (last.headerIntact || !last.isEmpty())

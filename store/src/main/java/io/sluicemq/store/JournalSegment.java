@@ -1,6 +1,7 @@
 package io.sluicemq.store;
 
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** One segment file, covering positions {@code start} to {@code end}, and its usage counters. Thread-safe. */
@@ -44,6 +45,12 @@ final class JournalSegment {
 
     /** The file offset after the seal, or 0 unless this process has written the seal. */
     volatile long sealedBytes;
+
+    /** Whether the {@link JournalScrubber} has found corruption. */
+    volatile boolean corrupt;
+
+    /** When a reader first found an unreadable sector, or null. */
+    volatile @Nullable Long unreadableSinceNanos;
 
     JournalSegment(long start, long end) {
         this.start = start;

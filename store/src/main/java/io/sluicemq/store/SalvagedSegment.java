@@ -29,6 +29,9 @@ final class SalvagedSegment {
     /** The start of the next segment according to the seal. */
     long next = UNSEALED;
 
+    /** Whether an unreadable sector follows the last intact record. */
+    boolean endsUnreadable;
+
     private long provenSynced;
 
     private SalvagedSegment(JournalSegment segment, UUID journalId) {
@@ -57,7 +60,9 @@ final class SalvagedSegment {
                 return;
             }
             if (found == SegmentScanner.ScanResult.NONE) {
+                boolean unreadable = scanner.isUnreadable();
                 if (!scanner.skipCorrupt()) {
+                    endsUnreadable = unreadable;
                     return;
                 }
                 holes.put(dataEnd, scanner.endPosition());

@@ -239,6 +239,17 @@ final class SegmentScanner {
     }
 
     /**
+     * After {@link ScanResult#NONE}, whether the invalid record overlaps an unreadable sector. It may then have been
+     * confirmed, although the sector has also taken the proof of that, so it must not pass for a torn tail.
+     */
+    boolean isUnreadable() throws IOException {
+        int bytes = hasPlausibleHeader(position)
+                ? JournalRecordFormat.length(window, offset())
+                : JournalRecordFormat.HEADER_BYTES;
+        return file.isUnreadable(position - segment.start, bytes);
+    }
+
+    /**
      * The data after the last intact record.
      *
      * @param bytes its length up to the last byte that is neither zero nor in a stale record

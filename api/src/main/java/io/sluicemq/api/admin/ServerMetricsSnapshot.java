@@ -53,6 +53,8 @@ public record ServerMetricsSnapshot(
      * @param segmentBytes the total size of all segments
      * @param retainedBytes the bytes in segments that are still live
      * @param limitBytes the maximum total size of the segments; -1 for no limit
+     * @param scrubbedBytes the bytes that the background check has verified since the journal was opened
+     * @param corruptSegments the present segments in which that check has found corruption
      */
     public record JournalMetrics(
             long endPosition,
@@ -64,5 +66,7 @@ public record ServerMetricsSnapshot(
             long retainedBytes,
             long limitBytes,
             long freeBytes,
-            long diskFreeLimitBytes) {}
+            long diskFreeLimitBytes,
+            long scrubbedBytes,
+            long corruptSegments) {}
 }

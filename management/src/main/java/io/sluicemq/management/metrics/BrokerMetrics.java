@@ -284,6 +284,10 @@ final class BrokerMetrics {
                         (data, points) -> data.server().journal()
                                 .filter(journal -> journal.limitBytes() >= 0)
                                 .ifPresent(journal -> points.add(journal.limitBytes()))),
+                counter("sluicemq_journal_scrubbed_bytes_total", "Bytes that the background check has verified.",
+                        ofJournal(JournalMetrics::scrubbedBytes)),
+                gauge("sluicemq_journal_corrupt_segments", "Segments in which the background check found corruption.",
+                        ofJournal(JournalMetrics::corruptSegments)),
                 gauge("sluicemq_disk_free_bytes", "Free space on the journal's file system.",
                         ofJournal(JournalMetrics::freeBytes)),
                 gauge("sluicemq_disk_free_limit_bytes", "Minimum free disk space (`storage.disk-free-limit`).",

@@ -28,6 +28,11 @@ public interface Disk {
 
     DiskFile openReadOnly(String name) throws IOException;
 
+    /** Like {@link #openReadOnly}, but reads come from the device and not from a cache, where that is possible. */
+    default DiskFile openUncached(String name) throws IOException {
+        return openReadOnly(name);
+    }
+
     void delete(String name) throws IOException;
 
     /** Renames a file atomically, even across a crash, replacing any existing target. */

@@ -8,6 +8,9 @@ import java.util.concurrent.CompletableFuture;
 /** An open file of a {@link Disk}. Threads may access disjoint ranges concurrently. */
 public interface DiskFile extends Closeable {
 
+    /** What an unreadable sector reads as. It is not zero, which would look like space that was never written. */
+    byte UNREADABLE_BYTE = (byte) 0xFF;
+
     String name();
 
     long sizeBytes() throws IOException;
@@ -29,8 +32,18 @@ public interface DiskFile extends Closeable {
         return CompletableFuture.completedFuture(null);
     }
 
-    /** Reads until {@code target} is full or the file ends; returns the byte count. */
+    /**
+     * Reads until {@code target} is full or the file ends; returns the byte count. A bad sector of a working device reads
+     * as {@link #UNREADABLE_BYTE}, so that the caller's checksum confines the damage.
+     *
+     * @throws IOException if the device fails as a whole
+     */
     int read(ByteBuffer target, long offset) throws IOException;
+
+    /** Whether a {@link #read} of this instance has found a bad sector in the range. */
+    default boolean isUnreadable(long offset, long lengthBytes) {
+        return false;
+    }
 
     /** Copies the first bytes of this file, or all if it is shorter, to the same offsets in {@code target}. */
     default void copyTo(DiskFile target, long lengthBytes) throws IOException {

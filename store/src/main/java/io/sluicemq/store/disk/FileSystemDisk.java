@@ -19,6 +19,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /** A {@link Disk} backed by a real directory. Do not interrupt its callers: that closes the file channel. */
@@ -89,6 +90,13 @@ public final class FileSystemDisk implements Disk {
     @Override
     public DiskFile openReadOnly(String name) throws IOException {
         return new OpenFile(name, FileChannel.open(directory.resolve(name), StandardOpenOption.READ));
+    }
+
+    @Override
+    public DiskFile openUncached(String name) throws IOException {
+        OpenFile file = new OpenFile(name, FileChannel.open(directory.resolve(name), StandardOpenOption.READ));
+        file.tryBypassCache();
+        return file;
     }
 
     /** Opens a file for reading. Until it is closed, it is not {@linkplain #isReusable reusable} in any process. */
@@ -166,15 +174,23 @@ public final class FileSystemDisk implements Disk {
         return full ? new DiskFullException("no space left in " + directory, e) : e;
     }
 
-    /** Opens a file so that it bypasses the page cache, if the file system supports that. */
-    private FileChannel openDirect(String name, StandardOpenOption mode) throws IOException {
+    /** Opens a file so that it bypasses the page cache; fails if the file system does not support that. */
+    static FileChannel openDirect(Path file, StandardOpenOption mode) throws IOException {
         try {
             // A direct reference to this class causes a compiler warning that cannot be suppressed.
             Object option = Class.forName("com.sun.nio.file.ExtendedOpenOption").getField("DIRECT").get(null);
-            return FileChannel.open(directory.resolve(name), mode, (OpenOption) option);
-        } catch (IOException | UnsupportedOperationException | ReflectiveOperationException e) {
+            return FileChannel.open(file, mode, (OpenOption) option);
+        } catch (UnsupportedOperationException | ReflectiveOperationException e) {
+            throw new IOException("direct I/O is not available", e);
+        }
+    }
+
+    private FileChannel openForRewrite(String name) throws IOException {
+        try {
+            return openDirect(directory.resolve(name), StandardOpenOption.WRITE);
+        } catch (IOException e) {
             LOG.debug("{} does not support direct I/O: {}", directory, e.toString());
-            return FileChannel.open(directory.resolve(name), mode);
+            return FileChannel.open(directory.resolve(name), StandardOpenOption.WRITE);
         }
     }
 
@@ -187,6 +203,8 @@ public final class FileSystemDisk implements Disk {
 
         private final String name;
         private final FileChannel channel;
+        /** Once the cache is bypassed or has failed, this serves all reads. */
+        private volatile @Nullable DirectReader direct;
 
         OpenFile(String name, FileChannel channel) {
             this.name = name;
@@ -237,14 +255,36 @@ public final class FileSystemDisk implements Disk {
         @Override
         public int read(ByteBuffer target, long offset) throws IOException {
             int total = 0;
-            while (target.hasRemaining()) {
-                int count = channel.read(target, offset + total);
-                if (count < 0) {
-                    break;
+            try {
+                while (direct == null && target.hasRemaining()) {
+                    int count = channel.read(target, offset + total);
+                    if (count < 0) {
+                        break;
+                    }
+                    total += count;
                 }
-                total += count;
+            } catch (IOException e) {
+                if (!tryBypassCache()) {
+                    throw e;
+                }
             }
-            return total;
+            return direct instanceof DirectReader reader ? total + reader.read(target, offset + total) : total;
+        }
+
+        synchronized boolean tryBypassCache() {
+            try {
+                if (direct == null && channel.isOpen()) {
+                    direct = new DirectReader(directory.resolve(name), blockBytes());
+                }
+            } catch (IOException e) {
+                LOG.debug("Cannot bypass the cache for {}: {}", name, e.toString());
+            }
+            return direct != null;
+        }
+
+        @Override
+        public boolean isUnreadable(long offset, long lengthBytes) {
+            return direct instanceof DirectReader reader && reader.isUnreadable(offset, lengthBytes);
         }
 
         /** Writes real zeros: overwriting them needs no metadata update, which makes small syncs faster. */
@@ -275,7 +315,7 @@ public final class FileSystemDisk implements Disk {
             long erasedTo = erasedFrom + erasedBytes;
             long at = offset - offset % block;
             long end = Math.min(Math.ceilDiv(erasedTo, block) * block, sizeBytes());
-            try (Arena arena = Arena.ofConfined(); FileChannel direct = openDirect(name, StandardOpenOption.WRITE)) {
+            try (Arena arena = Arena.ofConfined(); FileChannel target = openForRewrite(name)) {
                 MemorySegment memory = arena.allocate(Math.clamp(end - at, 0, REWRITE_BYTES), block);
                 while (at < end) {
                     int bytes = (int) Math.min(end - at, REWRITE_BYTES - at % REWRITE_BYTES);
@@ -284,8 +324,11 @@ public final class FileSystemDisk implements Disk {
                     ByteBuffer part = memory.fill((byte) 0).asByteBuffer();
                     read(part.slice(0, zerosFrom), at);
                     read(part.slice(zerosTo, bytes - zerosTo), at + zerosTo);
+                    if (isUnreadable(at, zerosFrom)) {
+                        throw new IOException(name + " has an unreadable sector after offset " + at);
+                    }
                     int aligned = bytes - bytes % block; // less only at the end of the file
-                    write(direct, part.slice(0, aligned), at);
+                    write(target, part.slice(0, aligned), at);
                     write(part.slice(aligned, bytes - aligned), at + aligned);
                     at += bytes;
                 }
@@ -298,8 +341,12 @@ public final class FileSystemDisk implements Disk {
         }
 
         @Override
-        public void close() throws IOException {
-            channel.close();
+        public synchronized void close() throws IOException {
+            try (channel) {
+                if (direct instanceof DirectReader reader) {
+                    reader.close();
+                }
+            }
         }
     }
 }

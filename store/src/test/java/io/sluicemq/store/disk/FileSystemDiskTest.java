@@ -58,6 +58,22 @@ class FileSystemDiskTest {
         assertThat(Arrays.mismatch(Files.readAllBytes(directory.resolve("segment")), bytes)).isEqualTo(-1);
     }
 
+    @ParameterizedTest
+    @CsvSource({"0, 4096", "1, 1", "4095, 2", "77, 2500000", "2999000, 5000", "3000001, 10", "4000000, 10"})
+    void shouldReadAnyRangeWithoutTheCache(int offset, int length) throws IOException {
+        byte[] bytes = new byte[3_000_001];
+        new Random(1).nextBytes(bytes);
+        Files.write(directory.resolve("segment"), bytes);
+        int expected = Math.clamp(bytes.length - offset, 0, length);
+        ByteBuffer actual = ByteBuffer.allocate(length);
+
+        try (DiskFile file = new FileSystemDisk(directory).openUncached("segment")) {
+            assertThat(file.read(actual, offset)).isEqualTo(expected);
+        }
+
+        assertThat(actual.flip().mismatch(ByteBuffer.wrap(bytes, Math.min(offset, bytes.length), expected))).isNegative();
+    }
+
     @Test
     void shouldWriteAllPartsOfLargeBatch() throws IOException {
         byte[] bytes = new byte[3_000_001];

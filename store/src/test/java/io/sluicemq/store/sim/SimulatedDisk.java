@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.BitSet;
 import java.util.random.RandomGenerator;
 
 /**
@@ -56,6 +57,7 @@ public final class SimulatedDisk implements Disk {
         private byte[] seen = {};
         private byte[] synced = {};
         private final List<Write> pending = new ArrayList<>();
+        private final BitSet unreadable = new BitSet();
     }
 
     private record Write(int offset, byte[] bytes) {}
@@ -98,6 +100,12 @@ public final class SimulatedDisk implements Disk {
     /** Enables or disables read failures. */
     public synchronized void failReads(boolean fail) {
         failReads = fail;
+    }
+
+    /** Makes the sector at an offset unreadable until it is written, or readable again. */
+    public synchronized void failSector(String name, long offset, boolean fail) {
+        int start = (int) (offset - offset % SECTOR_BYTES);
+        files.get(name).unreadable.set(start, start + SECTOR_BYTES, fail);
     }
 
     /** Makes the next read return zeros, without changing the file. */
@@ -305,6 +313,7 @@ public final class SimulatedDisk implements Disk {
                 source.get(bytes);
                 content.seen = written(content.seen, (int) offset, bytes);
                 content.pending.add(new Write((int) offset, bytes));
+                content.unreadable.clear((int) offset, (int) offset + bytes.length);
             }
         }
 
@@ -318,7 +327,17 @@ public final class SimulatedDisk implements Disk {
                 int count = (int) Math.max(0, Math.min(target.remaining(), content.seen.length - offset));
                 target.put(corruptNextRead ? new byte[content.seen.length] : content.seen, (int) offset, count);
                 corruptNextRead = false;
+                int end = (int) offset + count;
+                content.unreadable.stream().filter(at -> at >= offset && at < end)
+                        .forEach(at -> target.put(target.position() - (end - at), UNREADABLE_BYTE));
                 return count;
+            }
+        }
+
+        @Override
+        public boolean isUnreadable(long offset, long lengthBytes) {
+            synchronized (SimulatedDisk.this) {
+                return !content.unreadable.get((int) offset, (int) (offset + lengthBytes)).isEmpty();
             }
         }
 
