@@ -22,6 +22,8 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +49,8 @@ import org.jspecify.annotations.Nullable;
 public final class DataDirectory implements AutoCloseable {
 
     public static final String JOURNAL_DIRECTORY = "log";
+
+    private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
 
     static final String FORMAT_FILE = "sluicemq.format";
     public static final String JOURNAL_MARKER = "sluicemq.journal";
@@ -269,7 +273,12 @@ public final class DataDirectory implements AutoCloseable {
         FileChannel channel = lock(false, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
         exclusive = true;
         channel.truncate(0);
-        channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+        try {
+            channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+        } catch (IOException e) {
+            // The ID only improves an error message, and a broker must start on a full disk so that consumers free space.
+            LOG.debug("Failed to write the process ID to {}: {}", LOCK_FILE, e.toString());
+        }
     }
 
     private FileChannel lock(boolean shared, StandardOpenOption... options) throws IOException, DataDirectoryException {
