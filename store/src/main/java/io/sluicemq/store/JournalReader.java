@@ -186,7 +186,8 @@ final class JournalReader implements JournalWorkerScheduler.Step {
         } catch (CorruptJournalException e) {
             windowSegment = null;
             if (mayBecomeReadable(segment, position)) {
-                throw new IOException(segment.fileName() + " has an unreadable sector at or after offset " + e.offset());
+                throw new IOException(
+                        segment.fileName() + " has an unreadable sector at or after offset " + e.offset());
             }
             throw e;
         }

@@ -1,8 +1,8 @@
 package io.sluicemq.store;
 
 import java.util.concurrent.atomic.AtomicInteger;
-import org.jspecify.annotations.Nullable;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** One segment file, covering positions {@code start} to {@code end}, and its usage counters. Thread-safe. */
 final class JournalSegment {

@@ -71,7 +71,8 @@ class FileSystemDiskTest {
             assertThat(file.read(actual, offset)).isEqualTo(expected);
         }
 
-        assertThat(actual.flip().mismatch(ByteBuffer.wrap(bytes, Math.min(offset, bytes.length), expected))).isNegative();
+        assertThat(actual.flip().mismatch(ByteBuffer.wrap(bytes, Math.min(offset, bytes.length), expected)))
+                .isNegative();
     }
 
     @Test

@@ -62,18 +62,24 @@ final class ClusterProcesses implements AutoCloseable {
     private DiskFaultLibrary diskFaults;
 
     ClusterProcesses(Path directory, ClusterLayout layout, Duration electionTimeout) throws IOException {
-        this(directory, layout, electionTimeout, false);
+        this(directory, layout, layout.nodes(), electionTimeout, false);
+    }
+
+    /** Returns a single broker in the place of the cluster, as its only node. */
+    static ClusterProcesses single(Path directory) throws IOException {
+        return new ClusterProcesses(directory, ClusterLayout.THREE, List.of("a"), Duration.ZERO, false);
     }
 
     /** Returns three nodes for a high message rate: without proxies, and with journal segments of the default size. */
     static ClusterProcesses direct(Path directory, Duration electionTimeout) throws IOException {
-        return new ClusterProcesses(directory, ClusterLayout.THREE, electionTimeout, true);
+        return new ClusterProcesses(directory, ClusterLayout.THREE, ClusterLayout.THREE.nodes(), electionTimeout, true);
     }
 
-    private ClusterProcesses(Path directory, ClusterLayout layout, Duration electionTimeout, boolean direct)
+    private ClusterProcesses(Path directory, ClusterLayout layout, List<String> nodes, Duration electionTimeout,
+            boolean direct)
             throws IOException {
         this.directory = directory;
-        this.nodes = layout.nodes();
+        this.nodes = nodes;
         this.direct = direct;
         this.firstPort = new Random()
                 .ints(10_000, 30_000)
@@ -100,7 +106,7 @@ final class ClusterProcesses implements AutoCloseable {
                 config.append("    %s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}%n"
                         .formatted(peer, route(node, peer, 1), route(node, peer, 2), route(node, peer, 3)));
             }
-            Files.writeString(config(node), config + tls);
+            Files.writeString(config(node), nodes.size() == 1 ? settings : config + tls);
         }
         Files.writeString(config(REMOTE), settings);
     }
