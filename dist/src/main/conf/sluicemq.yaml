@@ -675,7 +675,8 @@ virtual-host-limits:
 bridges:
   # Name of the entry, unique across `bridges` and `federations`.
   #- name: site-b
-    # URLs of the other broker, tried in turn.
+    # URLs of the other broker, tried in turn. Without them, `remote-virtual-host` names a virtual host of
+    # this broker or of another shard.
     #urls: [amqps://b.example]
     # User on the other broker. If unset, the link uses its TLS certificate or logs in anonymously.
     #user: link
@@ -738,7 +739,8 @@ bridges:
 federations:
   # Name of the entry, unique across `bridges` and `federations`.
   #- name: site-b
-    # URLs of the other broker, tried in turn.
+    # URLs of the other broker, tried in turn. Without them, `remote-virtual-host` names a virtual host of
+    # this broker or of another shard.
     #urls: [amqps://b.example]
     # User on the other broker. If unset, the link uses its TLS certificate or logs in anonymously.
     #user: link
@@ -874,11 +876,8 @@ federations:
   #placements:
     # The virtual host, one of `virtual-hosts`.
     #- virtual-host: /
-      # Its shard, or the shards of its partitions. Defaults to the least loaded shard, or to all shards if it
-      # is partitioned.
+      # Its one shard. Defaults to the least loaded shard.
       #shards: [a]
-      # Whether each of the shards has a partition of every queue.
-      #partitioned: false
   # Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.
   #tls:
     # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.

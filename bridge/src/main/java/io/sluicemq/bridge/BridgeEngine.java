@@ -7,9 +7,12 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
@@ -40,9 +43,23 @@ public final class BridgeEngine implements BridgeAdmin {
 
     private record PeerKey(String virtualHost, String user, String entry) {}
 
+    /** Where the virtual hosts are, and how to log in to another shard. */
+    record Shards(ShardDirectory directory, String secret, BridgeTlsConfig tls) {
+
+        /** Omits the secret. */
+        @Override
+        public String toString() {
+            return "Shards";
+        }
+    }
+
     private final BridgeEnvironment environment;
     private final Loop home;
     private final Amqp10Protocol protocol;
+    private final InProcessLogin inProcessLogin = new InProcessLogin();
+    private final Amqp10Protocol inProcessProtocol;
+    /** Null unless the broker is a shard. */
+    private final SnapshotRef<@Nullable Shards> shards = new SnapshotRef<>(null);
     private final StoredMessageCodec codec;
     private final InDoubtReleaser inDoubt;
     private final AbsentPeerMonitor absentPeers;
@@ -62,6 +79,8 @@ public final class BridgeEngine implements BridgeAdmin {
         this.home = environment.broker().homeLoop();
         this.protocol = new Amqp10Protocol(
                 environment.broker(), environment.authenticator(), environment.options(), this::accept);
+        this.inProcessProtocol =
+                new Amqp10Protocol(environment.broker(), inProcessLogin, environment.options(), this::accept);
         this.codec = new StoredMessageCodec(environment.formats());
         this.inDoubt = new InDoubtReleaser(environment.broker());
         this.absentPeers = new AbsentPeerMonitor(environment.broker(), environment.absentPeerTimeout());
@@ -83,6 +102,24 @@ public final class BridgeEngine implements BridgeAdmin {
 
     InDoubtReleaser inDoubt() {
         return inDoubt;
+    }
+
+    /** Lets links without a URL reach the virtual hosts of other shards. Call again when the credentials change. */
+    public void joinShards(ShardDirectory directory, String secret, BridgeTlsConfig tls) {
+        shards.publish(new Shards(directory, secret, tls));
+    }
+
+    @Nullable
+    Shards shards() {
+        return shards.get();
+    }
+
+    InProcessLogin inProcessLogin() {
+        return inProcessLogin;
+    }
+
+    ProtocolEngine acceptInProcess(TransportConnection transport) {
+        return inProcessProtocol.open(transport);
     }
 
     void withLoginRetries(Consumer<LoginRetryLimiter> task) {
@@ -146,7 +183,9 @@ public final class BridgeEngine implements BridgeAdmin {
                 configs.stream().map(BridgeEntry::of).map(BridgeEntry::label).toList());
         List<CompletableFuture<?>> steps = new ArrayList<>();
         for (BridgeConfig config : running) {
-            if (!configured.containsKey(config.name())) {
+            if (configured.get(config.name()) instanceof PeerDialer unchanged) {
+                unchanged.loop().execute(unchanged::onVirtualHostsChanged);
+            } else {
                 PeerDialer dialer = newDialer(config);
                 configured.put(config.name(), dialer);
                 inDoubt.restartTimeout(dialer.entry());

@@ -4,11 +4,14 @@ import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.bridge.ShovelOptions;
+import io.sluicemq.api.shard.ShardDirectory.Location;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
@@ -27,7 +30,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Keeps a configured entry connected: tries its URLs in turn, backs off, and logs each reason for failure once. */
+/**
+ * Keeps a configured entry connected: tries its URLs in turn, backs off, and logs each reason for failure once. An entry
+ * without URLs looks up its virtual host before each attempt, and so follows a move.
+ */
 @LoopOwned
 final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler, BridgedPeer.Listener {
 
@@ -47,6 +53,8 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private final OneShotTimer timer;
     private final BridgeBlockRecorder blocks;
     private final Set<String> logged = new HashSet<>();
+    /** How the current attempt connects, which is as configured unless the virtual host is on another shard. */
+    private BridgePeerConfig target;
     private int urlIndex;
     private String hostname = "";
     private PeerDialect dialect = PeerDialect.GENERIC;
@@ -63,6 +71,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     PeerDialer(BridgeEngine engine, BridgeConfig config, Loop loop) {
         this.engine = engine;
         this.config = config;
+        this.target = config.peer();
         this.entry = BridgeEntry.of(config);
         this.loop = loop;
         this.user =
@@ -111,14 +120,20 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         return config.peer().urls().isEmpty();
     }
 
+    private String remoteVirtualHost() {
+        return Objects.requireNonNull(config.peer().virtualHost());
+    }
+
     private String address() {
-        return isLocal()
-                ? "amqp:///" + PercentEncoding.encode(Objects.requireNonNull(config.peer().virtualHost()))
-                : url().toString();
+        return isLocal() ? addressOf(remoteVirtualHost()) : url().toString();
+    }
+
+    private static String addressOf(String virtualHost) {
+        return "amqp:///" + PercentEncoding.encode(virtualHost);
     }
 
     private BridgeUrl url() {
-        return config.peer().urls().get(urlIndex);
+        return target.urls().get(urlIndex % target.urls().size());
     }
 
     private String hostnameFor(PeerDialect product) {
@@ -140,17 +155,57 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             connection.open(url());
             return;
         }
-        engine.environment().connector().connect(url(), config.peer().tls(), loop, this);
+        if (!isLocal()) {
+            dial();
+        } else if (engine.shards() instanceof BridgeEngine.Shards shards) {
+            connectThrough(shards);
+        } else {
+            connectInProcess();
+        }
+    }
+
+    private void connectThrough(BridgeEngine.Shards shards) {
+        switch (shards.directory().locate(remoteVirtualHost())) {
+            case Location.Here _ -> connectInProcess();
+            case Location.Elsewhere holder -> {
+                target = new BridgePeerConfig(holder.urls(), ShardNetwork.USER, shards.secret(), shards.tls(),
+                        remoteVirtualHost(), null, entry.maxRetryInterval());
+                dial();
+            }
+            case Location.Unavailable(String cause) -> retry(cause, false);
+            case Location.Unknown _ -> retry("no vhost '" + remoteVirtualHost() + "'", true);
+        }
+    }
+
+    private void dial() {
+        engine.environment().connector().connect(url(), target.tls(), loop, this);
+    }
+
+    private void connectInProcess() {
+        target = config.peer();
+        InProcessConnection.open(loop, addressOf(config.virtualHost()) + " -> " + address() + " " + entry.name(),
+                this::onConnected, engine::acceptInProcess);
+    }
+
+    /** Shortens the back-off of an entry without URLs, whose virtual host may have been created or moved. */
+    void onVirtualHostsChanged() {
+        if (isLocal() && peer == null && timer.isPending()) {
+            timer.cancel();
+            backoff.reset();
+            connectLater(0);
+        }
     }
 
     @Override
     public ProtocolEngine onConnected(TransportConnection connected) {
         abort = connected::abort;
         hostname = hostnameFor(dialect);
-        peer = new BridgedPeer(engine, entry, loop, url().toString(), user, this);
+        peer = new BridgedPeer(engine, entry, loop, address(), user, this);
         OutboundLogin login = new OutboundLogin(
                 connected.name() + " " + entry.name(), config.virtualHost(), user, hostname,
-                offered -> engine.environment().sasl().begin(config.peer(), offered, loop));
+                offered -> target.urls().isEmpty()
+                        ? engine.inProcessLogin()
+                        : engine.environment().sasl().begin(target, offered, loop));
         ProtocolEngine protocol = engine.protocol().initiate(connected, login, peer);
         if (stopped) {
             connected.abort();
@@ -205,12 +260,12 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
             return;
         }
         state = refused ? BridgeState.REFUSED : BridgeState.CONNECTING;
-        reason = config.peer().urls().size() <= 1 ? cause : url() + ": " + cause;
+        reason = target.urls().size() <= 1 ? cause : url() + ": " + cause;
         blocks.update(state, List.of(address() + ": " + cause));
         if (logged.size() < MAX_LOGGED_REASONS && logged.add(reason)) {
             LogEvent.PEER_UNAVAILABLE.log(LOG, "No connection for {} to {}: {}", entry.label(), address(), cause);
         }
-        urlIndex = (urlIndex + 1) % Math.max(1, config.peer().urls().size());
+        urlIndex = (urlIndex + 1) % Math.max(1, target.urls().size());
         if (cause.startsWith(OutboundLogin.FAILURE_PREFIX)) {
             engine.withLoginRetries(limiter -> {
                 long minNanos = limiter.onFailure(entry.name());

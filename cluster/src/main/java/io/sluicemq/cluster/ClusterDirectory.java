@@ -24,13 +24,17 @@ public final class ClusterDirectory {
      * @return empty if the directory has no intact marker with documents
      */
     public static OptionalInt recordVersion(Path data) throws IOException {
+        Map<String, byte[]> documents = storedDocuments(data);
+        return documents.isEmpty() ? OptionalInt.empty() : OptionalInt.of(ClusterRecordVersion.of(documents));
+    }
+
+    /** Returns the replicated documents as of a member's last intact marker, if it has one. It writes nothing. */
+    public static Map<String, byte[]> storedDocuments(Path data) throws IOException {
         MemberFiles files = new MemberFiles(data);
         try {
-            Map<String, byte[]> documents =
-                    files.hasMarker() ? Replica.storedDocuments(new FileSystemDisk(files.cluster())) : Map.of();
-            return documents.isEmpty() ? OptionalInt.empty() : OptionalInt.of(ClusterRecordVersion.of(documents));
+            return files.hasMarker() ? Replica.storedDocuments(new FileSystemDisk(files.cluster())) : Map.of();
         } catch (CorruptReplicaException e) {
-            return OptionalInt.empty(); // the node reports the corruption when it starts, and copies a peer's files
+            return Map.of(); // the node reports the corruption when it starts, and copies a peer's files
         }
     }
 }

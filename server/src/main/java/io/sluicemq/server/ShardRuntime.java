@@ -76,13 +76,16 @@ final class ShardRuntime implements CatalogReplica.Host {
         network().serve(SIZE_LIMITS_SERVICE,
                 (_, body) -> engine.engine().enableSizeLimits(ApiJson.read(body).path("vhost").asString())
                         .thenApply(enabled -> ApiJson.bytes(ApiJson.object().put("enabled", enabled))));
-        // Clients follow the applied state, so they find the declarations of a new virtual host.
-        engine.startHandover(
-                new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state())),
-                network(), runtime.users().authenticator(), () -> config);
+        engine.links().joinShards(directory(), config.secret(), config.tls());
+        engine.startHandover(directory(), network(), runtime.users().authenticator(), () -> config);
         node.enableMoves(virtualHosts);
         node.warnIfDifferent(config.list());
         node.start();
+    }
+
+    /** Clients and links follow the applied state, so they find the declarations of a new virtual host. */
+    private CatalogDirectory directory() {
+        return new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state()));
     }
 
     /** No later task may write to the data directory. */
@@ -118,6 +121,7 @@ final class ShardRuntime implements CatalogReplica.Host {
         node.warnIfDifferent(next.list());
         config = next;
         network().setCredentials(next.secret(), next.tls());
+        engine.links().joinShards(directory(), next.secret(), next.tls());
         next.placements().forEach((name, shard) -> {
             if (catalog().placements().get(name) instanceof Placement placement && !placement.shard().equals(shard)) {
                 applied.add(

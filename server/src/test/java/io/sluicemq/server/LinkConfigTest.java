@@ -112,6 +112,18 @@ class LinkConfigTest {
         assertRejected(BRIDGE.formatted("queues: [q]").replace("amqp://b", url), "without credentials or a path");
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "queues: [q] | has no urls",
+        "queues: [q], remote-virtual-host: / | another of virtual-hosts",
+        "queues: [q], remote-virtual-host: missing | another of virtual-hosts",
+        "queues: [q], remote-virtual-host: b, user: u, password: hunter2 | no user",
+        "queues: [q], remote-virtual-host: b, protocol: amqp-0-9-1 | no user"
+    })
+    void shouldRejectAnInvalidEntryWithoutUrls(String keys, String expected) {
+        assertRejected("bridges:\n  - {name: to-b, " + keys + "}\nvirtual-hosts: [/, b]\n", expected);
+    }
+
     @Test
     void shouldRejectANameThatBothListsUse() {
         String bridge = BRIDGE.formatted("queues: [q]");

@@ -60,7 +60,8 @@ class ShardsConfigTest {
             amqps://b | amqp://127.0.0.1:5672 | 7 | repeats amqp://127.0.0.1:5672 of shard a
             members: | 'placements: [{virtual-host: x}]%n  members:' | 5 | has an unknown virtual host
             members: | 'placements: [{virtual-host: /, shards: [x]}]%n  members:' | 5 | expected names of members
-            members: | 'placements: [{virtual-host: /, shards: [a, b]}]%n  members:' | 5 | or partitioned: true
+            members: | 'placements: [{virtual-host: /, shards: [a, b]}]%n  members:' | 5 | federate their queues
+            members: | 'placements: [{virtual-host: /, partitioned: true}]%n  members:' | 5 | federate their queues
             amqps://b | amqp://b | 7 | expected amqps, or a loopback address
             amqps://b | http://b | 7 | a URL such as
             ["amqps://b"] | [] | 7 | has no urls

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * How to reach and log in to the other broker.
  *
- * @param urls tried in turn; empty only for a shovel whose destination is on this broker
+ * @param urls tried in turn; empty for a virtual host of this broker or, over AMQP 1.0, of another shard
  * @param user null, like {@code password}, for SASL EXTERNAL or ANONYMOUS
  * @param tls applies to {@code amqps} URLs
  * @param virtualHost the remote virtual host; null for the peer's default

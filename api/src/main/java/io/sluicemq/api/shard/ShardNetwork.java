@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  */
 public interface ShardNetwork {
 
-    /** The reserved user with which shards log in to each other. Its password is the shared secret. */
+    /** The reserved user of links that name a virtual host without a URL. Between shards, its password is the secret. */
     String USER = "amq.shard";
 
     /** Returns the list in effect. */

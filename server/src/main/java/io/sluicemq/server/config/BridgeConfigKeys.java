@@ -40,8 +40,9 @@ final class BridgeConfigKeys {
     static final Option<List<String>> URLS = Option.of(
             "urls",
             OptionType.listOf(URL),
-            "URLs of the other broker, tried in turn.")
-            .required().example("amqps://b.example");
+            "URLs of the other broker, tried in turn. Without them, `remote-virtual-host` names a virtual host of this"
+                    + " broker or of another shard.")
+            .example("amqps://b.example");
 
     static final Option<String> USER = Option.of(
             "user",

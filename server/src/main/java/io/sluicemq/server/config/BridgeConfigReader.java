@@ -78,10 +78,30 @@ public final class BridgeConfigReader {
             // The name of a peer's entry is stored as "NAME from NODE".
             report(BridgeConfigKeys.NAME, "has a space in its name: expected a name such as site-b");
         }
+        if (!entry.has(BridgeConfigKeys.URLS)) {
+            checkOwnPeer(virtualHost, virtualHosts);
+        }
         Duration timeout = entry.get(BridgeConfigKeys.IN_DOUBT_TIMEOUT);
         return new BridgeConfig(
                 entry.get(BridgeConfigKeys.NAME), virtualHost, peer(), policy(),
                 timeout.equals(BridgeConfigKeys.NO_TIMEOUT) ? null : timeout);
+    }
+
+    /** Checks an entry that names another virtual host of this broker or its shards. */
+    private void checkOwnPeer(String local, List<String> virtualHosts) {
+        String remote = entry.find(BridgeConfigKeys.REMOTE_VIRTUAL_HOST).orElse(null);
+        if (remote == null) {
+            report(BridgeConfigKeys.URLS, "has no urls: expected those of another broker, such as amqp://host:5672,"
+                    + " or a remote-virtual-host of this broker");
+            return;
+        }
+        if (remote.equals(local) || !virtualHosts.contains(remote)) {
+            report(BridgeConfigKeys.REMOTE_VIRTUAL_HOST, "has no urls and links '" + local + "' to '" + remote
+                    + "': expected urls, or another of virtual-hosts: " + String.join(", ", virtualHosts));
+        }
+        if (entry.has(BridgeConfigKeys.USER) || entry.has(BridgeConfigKeys.TLS) || isAmqp091()) {
+            report(BridgeConfigKeys.URLS, "has no urls: expected urls, or no user, tls or amqp-0-9-1");
+        }
     }
 
     private BridgePolicy policy() {
@@ -133,7 +153,7 @@ public final class BridgeConfigReader {
     }
 
     private BridgePeerConfig peer() {
-        List<BridgeUrl> urls = urls(BridgeConfigKeys.URLS);
+        List<BridgeUrl> urls = entry.has(BridgeConfigKeys.URLS) ? urls(BridgeConfigKeys.URLS) : List.of();
         if (entry.has(BridgeConfigKeys.TLS) && !urls.stream().allMatch(BridgeUrl::tls)) {
             report(BridgeConfigKeys.TLS, "has tls and an unencrypted URL: expected only amqps URLs");
         }

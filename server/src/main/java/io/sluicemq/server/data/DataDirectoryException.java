@@ -34,9 +34,13 @@ public final class DataDirectoryException extends Exception {
      * @param contents what the directory has, such as {@code record version 2}
      */
     static DataDirectoryException unsupported(Path data, String contents) {
+        return unsupported(data, contents, MalformedRecordException.EXPORT_ADVICE);
+    }
+
+    static DataDirectoryException unsupported(Path data, String contents, String advice) {
         return new DataDirectoryException(
                 "data directory " + data + " has " + contents + ", which only unreleased builds"
-                        + " support; nothing was changed. " + MalformedRecordException.EXPORT_ADVICE);
+                        + " support; nothing was changed. " + advice);
     }
 
     /** Whether the directory is locked. The caller adds the remedy, which depends on the command. */

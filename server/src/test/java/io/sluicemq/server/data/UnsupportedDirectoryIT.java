@@ -7,6 +7,7 @@ import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.server.DataDirectoryInspector;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.StartupException;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -20,10 +21,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The broker and every offline command refuse a directory of an unreleased build, and write nothing to it. */
@@ -79,6 +83,29 @@ class UnsupportedDirectoryIT {
         DataDirectory.open(data).close();
     }
 
+    /** The archive has the directories of a single shard and of a cluster's member, as the previous build wrote them. */
+    @ParameterizedTest
+    @CsvSource({"shard, true", "member, true", "member, false"})
+    void shouldRefuseAPartitionedVirtualHost(String name, boolean hasCatalogFile) throws IOException {
+        try (ZipInputStream zip = new ZipInputStream(getClass().getResourceAsStream("partitioned-3.zip"))) {
+            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+                Files.createDirectories(temp.resolve(entry.getName()).getParent());
+                Files.copy(zip, temp.resolve(entry.getName()));
+            }
+        }
+        data = temp.resolve(name);
+        if (!hasCatalogFile) {
+            Files.delete(data.resolve("catalog.json"));
+        }
+        Path config = Files.writeString(temp.resolve("broker.yaml"), """
+                data: %s
+                shards: {name: a, secret: the secret of the shards, members: [{name: a, urls: ["amqp://127.0.0.1"]}]}
+                """.formatted(data)
+                + (name.equals("member") ? "cluster: {node: n, nodes: {n: {host: 127.0.0.1}}}" : ""));
+
+        assertRefused(SluiceMQ.builder().config(config), "the partitioned virtual hosts [jobs]", "export-messages");
+    }
+
     private static Map<String, byte[]> recordVersion(int version) {
         return Map.of("record-version", ByteBuffer.allocate(Integer.BYTES).putInt(version).array());
     }
@@ -94,10 +121,14 @@ class UnsupportedDirectoryIT {
     }
 
     private void assertRefused() throws IOException {
+        assertRefused(SluiceMQ.builder(), MalformedRecordException.EXPORT_ADVICE);
+    }
+
+    private void assertRefused(SluiceMQBuilder broker, String... message) throws IOException {
         Map<Path, String> before = fingerprints();
 
-        assertThatThrownBy(() -> SluiceMQ.builder().port(0).data(data).start().close())
-                .isInstanceOf(StartupException.class).hasMessageContaining(MalformedRecordException.EXPORT_ADVICE);
+        assertThatThrownBy(() -> broker.port(0).data(data).start().close())
+                .isInstanceOf(StartupException.class).hasMessageContainingAll(message);
         for (ToIntFunction<PrintWriter> command : List.<ToIntFunction<PrintWriter>>of(
                 out -> DataDirectoryBackup.run(data, temp.resolve("backup"), null, true, out, out),
                 out -> DataDirectoryRepair.run(data, false, null, out, out),
@@ -105,7 +136,7 @@ class UnsupportedDirectoryIT {
                 out -> DataDirectoryInspector.verify(data, out, out))) {
             StringWriter output = new StringWriter();
             assertThat(command.applyAsInt(new PrintWriter(output))).isEqualTo(2);
-            assertThat(output.toString()).contains(MalformedRecordException.EXPORT_ADVICE);
+            assertThat(output.toString()).contains(message);
         }
 
         assertThat(fingerprints()).isEqualTo(before);

@@ -2,6 +2,7 @@ package io.sluicemq.shard.catalog;
 
 import io.sluicemq.api.shard.Placement;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.JsonGenerator;
@@ -58,6 +59,16 @@ public final class CatalogJson {
         // The shards of the previous build require this field.
         return JSON.writeValueAsBytes(
                 value instanceof ShardStatus ? JSON.<ObjectNode>valueToTree(value).put("backup-set", "") : value);
+    }
+
+    static List<String> partitionedHosts(byte[] storedShard) {
+        try {
+            return JSON.readTree(storedShard).at("/catalog/placements").propertyStream()
+                    .filter(each -> each.getValue().path("partitioned").asBoolean(false))
+                    .map(Map.Entry::getKey).toList();
+        } catch (JacksonException e) {
+            return List.of(); // whoever decodes the content reports its corruption
+        }
     }
 
     /** @throws IllegalArgumentException if the content is corrupt */

@@ -52,6 +52,11 @@ public record LocalShard(
         return new LocalShard(stored.name, stored.confirmed, false, stored.catalogLost, Map.of(), stored.catalog);
     }
 
+    /** Returns the partitioned virtual hosts in a file of an earlier build, which {@link #parse} rejects. */
+    public static List<String> partitionedHosts(byte[] content) {
+        return CatalogJson.partitionedHosts(content);
+    }
+
     public String text() {
         return new String(CatalogJson.encode(new Stored(FORMAT, name, confirmed || restarted, catalogLost, catalog)),
                 UTF_8) + "\n";

@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
  * turns on one single broker and four shards, so that a change in the machine's speed affects all of them.
  */
 @Command(name = "shards", sortOptions = false,
-        description = "Measure the CPU time of relayed clients and of partitions. Use an idle machine.",
+        description = "Measure the CPU time of relayed clients and of a federated queue. Use an idle machine.",
         footer = {"", "Exit code: 0 on success, 1 if a run fails or misses a target, 2 on usage errors."})
 public final class ShardBenchmark implements Callable<Integer> {
 
@@ -36,29 +36,23 @@ public final class ShardBenchmark implements Callable<Integer> {
     private static final int IN_FLIGHT = 500;
     private static final int BATCH = 50;
     private static final String SHARD_CONFIG = """
-            virtual-hosts: [/, p1, p2, p4]
-            declarations:
-              - {virtual-host: /, queues: [{name: work}]}
-              - {virtual-host: p1, queues: [{name: work}]}
-              - {virtual-host: p2, queues: [{name: work}]}
-              - {virtual-host: p4, queues: [{name: work}]}
+            virtual-hosts: %s
+            declarations: %s
+            federations: %s
             shards:
               name: s%d
               secret: the secret of the benchmark
               members: %s
-              placements:
-                - {virtual-host: /, shards: [s0]}
-                - {virtual-host: p1, shards: [s0], partitioned: true}
-                - {virtual-host: p2, shards: [s0, s1], partitioned: true}
-                - {virtual-host: p4, partitioned: true}
+              placements: %s
             """;
 
     /**
+     * @param virtualHosts the virtual host of each producer, and of the consumer with the same index
      * @param producers one entry for each producer, which connects there; likewise {@code consumers}
      * @param measured the processes whose CPU time counts
      * @param limit the highest allowed cost, relative to the first case of the comparison
      */
-    private record Case(String name, String virtualHost, List<BridgedSluiceMq> producers,
+    private record Case(String name, List<String> virtualHosts, List<BridgedSluiceMq> producers,
             List<BridgedSluiceMq> consumers, List<BridgedSluiceMq> measured, double limit) {}
 
     private record Sample(double rate, double microsPerMessage) {}
@@ -80,8 +74,11 @@ public final class ShardBenchmark implements Callable<Integer> {
     private int warmUp;
 
     @Option(names = "--rate", paramLabel = "N", defaultValue = "5000",
-            description = "Messages per second for each partition (default: ${DEFAULT-VALUE}).")
+            description = "Messages per second for each shard (default: ${DEFAULT-VALUE}).")
     private int rate;
+
+    @Option(names = "--federated-only", description = "Omit the cases of relayed clients.")
+    private boolean federatedOnly;
 
     private final SluiceMqTarget target =
             new SluiceMqTarget(Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath());
@@ -122,24 +119,51 @@ public final class ShardBenchmark implements Callable<Integer> {
         brokers.addAll(single);
         single.getFirst().declare(List.of(QUEUE));
         List<BridgedSluiceMq> one = shards.subList(0, 1);
-        List<BridgedSluiceMq> two = shards.subList(0, 2);
-        compare(0, List.of(
-                new Case("Single broker", "/", single, single, single, 1),
-                new Case("Both clients on the holder", "/", one, one, shards, 1.1),
-                new Case("Both clients relayed", "/", shards.subList(1, 2), shards.subList(2, 3), shards, 1.5)));
-        // Each partition gets the same load, as when shards are added for more traffic. At full speed, the shards would
+        List<String> root = List.of("/");
+        if (!federatedOnly) {
+            compare(0, List.of(
+                    new Case("Single broker", root, single, single, single, 1),
+                    new Case("Both clients on the holder", root, one, one, shards, 1.1),
+                    new Case("Both clients relayed", root, shards.subList(1, 2), shards.subList(2, 3), shards, 1.5)));
+        }
+        // Each shard gets the same load, as when shards are added for more traffic. At full speed, the shards would
         // compete for the processors, which changes the size of their batches.
-        compare(rate, List.of(
-                new Case("1 partition", "p1", one, one, one, 1),
-                new Case("2 partitions", "p2", two, two, two, 1.2),
-                new Case("4 partitions", "p4", shards, shards, shards, 1.2)));
+        compare(rate, IntStream.rangeClosed(1, SHARDS).mapToObj(count -> {
+            List<BridgedSluiceMq> used = shards.subList(0, count);
+            return new Case("Federated over " + count, federated(count), used, used, used, Double.POSITIVE_INFINITY);
+        }).toList());
+    }
+
+    /** Returns the virtual hosts of the queue that is federated over the first {@code count} shards. */
+    private static List<String> federated(int count) {
+        return IntStream.range(0, count).mapToObj(shard -> "f" + count + "-" + shard).toList();
+    }
+
+    private static String shardConfig(int self, List<String> members) {
+        List<String> hosts = new ArrayList<>(List.of("/"));
+        List<String> placements = new ArrayList<>(List.of("{virtual-host: /, shards: [s0]}"));
+        List<String> federations = new ArrayList<>();
+        for (int count = 1; count <= SHARDS; count++) {
+            List<String> group = federated(count);
+            for (int shard = 0; shard < count; shard++) {
+                String host = group.get(shard);
+                hosts.add(host);
+                placements.add("{virtual-host: %s, shards: [s%d]}".formatted(host, shard));
+                group.subList(0, shard).forEach(other -> federations.add(
+                        "{name: %1$s-%2$s, virtual-host: %1$s, remote-virtual-host: %2$s, queues: [work], duplex: true}"
+                                .formatted(host, other)));
+            }
+        }
+        List<String> declarations =
+                hosts.stream().map("{virtual-host: %s, queues: [{name: work}]}"::formatted).toList();
+        return SHARD_CONFIG.formatted(hosts, declarations, federations, self, members, placements);
     }
 
     /** @param perSecond the rate of each producer; 0 for no limit */
     private void compare(int perSecond, List<Case> cases) throws Exception {
         Map<Case, List<Sample>> samples = new LinkedHashMap<>();
         for (int i = 0; i < warmUp * cases.size(); i++) {
-            // The last case of partitions runs on all shards, whose compilers need the time.
+            // The last federated case runs on all shards, whose compilers need the time.
             measure(perSecond == 0 ? cases.get(i % cases.size()) : cases.getLast(), 0);
         }
         // A paced load has smaller batches, so other code becomes hot and is compiled.
@@ -155,10 +179,13 @@ public final class ShardBenchmark implements Callable<Integer> {
         double first = median(samples.get(cases.getFirst()), Sample::microsPerMessage);
         samples.forEach((each, taken) -> {
             double cost = median(taken, Sample::microsPerMessage);
-            results.row(each.name(), Math.round(median(taken, Sample::rate)), cost, cost / first, each.limit(),
+            results.row(each.name(), Math.round(median(taken, Sample::rate)), cost, cost / first,
+                    Double.isFinite(each.limit()) ? each.limit() : "none",
                     taken.stream().map(sample -> Math.round(10 * sample.microsPerMessage()) / 10.0).toList());
-            results.require(cost / first <= each.limit(),
-                    each.name() + ": at most " + each.limit() + " times the CPU time");
+            if (Double.isFinite(each.limit())) {
+                results.require(cost / first <= each.limit(),
+                        each.name() + ": at most " + each.limit() + " times the CPU time");
+            }
         });
     }
 
@@ -168,8 +195,8 @@ public final class ShardBenchmark implements Callable<Integer> {
 
     private Sample measure(Case each, int perSecond) throws Exception {
         LongAdder received = new LongAdder();
-        List<Channel> consumers = open(each.consumers(), each.virtualHost());
-        List<Channel> producers = open(each.producers(), each.virtualHost());
+        List<Channel> consumers = open(each.consumers(), each.virtualHosts());
+        List<Channel> producers = open(each.producers(), each.virtualHosts());
         for (Channel consumer : consumers) {
             consume(consumer, received);
         }
@@ -195,10 +222,10 @@ public final class ShardBenchmark implements Callable<Integer> {
         return sample;
     }
 
-    private static List<Channel> open(List<BridgedSluiceMq> entries, String virtualHost) throws Exception {
+    private static List<Channel> open(List<BridgedSluiceMq> entries, List<String> virtualHosts) throws Exception {
         List<Channel> channels = new ArrayList<>();
         for (BridgedSluiceMq entry : entries) {
-            channels.add(entry.connect(virtualHost).createChannel());
+            channels.add(entry.connect(virtualHosts.get(channels.size())).createChannel());
         }
         return channels;
     }
@@ -250,7 +277,7 @@ public final class ShardBenchmark implements Callable<Integer> {
                 .toList();
         List<Future<BridgedSluiceMq>> starting = new ArrayList<>();
         for (int i = 0; i < SHARDS; i++) {
-            starting.add(BridgeResults.inBackground(start(ports[i], SHARD_CONFIG.formatted(i, members))));
+            starting.add(BridgeResults.inBackground(start(ports[i], shardConfig(i, members))));
         }
         for (Future<BridgedSluiceMq> shard : starting) {
             brokers.add(shard.get());

@@ -19,7 +19,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Serves one request for a paged list over all shards. The order can depend on sums, so it first merges the sort keys of
+ * Serves one request for a paged list over all shards. It first gathers the sort keys of
  * all items. It then fetches the rows of the requested page in batches, as the client reads them.
  */
 final class ListMerger {
@@ -39,24 +39,20 @@ final class ListMerger {
 
     private final ApiRequest call;
     private final ShardRequests shards;
-    private final boolean summed;
     private final Map<String, JsonNode> batch = new HashMap<>();
     private List<Item> page = List.of();
     private int written;
 
-    /** @param summed whether equal items of several shards are one row; otherwise each row names its shard */
-    ListMerger(ApiRequest call, ShardRequests shards, boolean summed) {
+    ListMerger(ApiRequest call, ShardRequests shards) {
         this.call = call;
         this.shards = shards;
-        this.summed = summed;
     }
 
     ApiResponse respond() {
         String sort = Objects.requireNonNullElse(call.query("sort"), "");
         Map<String, Item> items = new HashMap<>();
-        gather(ApiJson.object(), (id, entry) -> items.merge(id,
-                new Item(entry.get(0).asString(), id, entry.get(1).asString(), entry.get(2)),
-                (known, next) -> new Item(known.id, id, known.name, JsonMerger.merge(sort, known.key, next.key))));
+        gather(ApiJson.object(), (id, entry) -> items.put(id,
+                new Item(entry.get(0).asString(), id, entry.get(1).asString(), entry.get(2))));
         ListPaginator.Page<Item> selected = new ListPaginator<Item>(Item::name).orderBy(Item::sortKey)
                 .id(Item::mergedId).key(sort, Item::sortKey).page(call, new ArrayList<>(items.values()));
         page = selected.items();
@@ -79,9 +75,9 @@ final class ListMerger {
             for (JsonNode entry : ApiJson.readAny(response.body())) {
                 String id = entry.get(0).asString();
                 if (entry.get(1) instanceof ObjectNode row) {
-                    JsonMerger.label("", summed ? row : row.put("shard", shard), shard);
+                    JsonMerger.label("", row.put("shard", shard), shard);
                 }
-                visitor.accept(summed ? id : id + '\0' + shard + '\0' + seen.merge(id, 1, Integer::sum), entry);
+                visitor.accept(id + '\0' + shard + '\0' + seen.merge(id, 1, Integer::sum), entry);
             }
         });
     }
@@ -91,7 +87,7 @@ final class ListMerger {
         ObjectNode body = ApiJson.object();
         page.stream().skip(written).limit(BATCH_SIZE).forEach(item -> body.withArrayProperty("ids").add(item.id));
         if (!body.isEmpty()) {
-            gather(body, (id, entry) -> batch.merge(id, entry.get(1), (a, b) -> JsonMerger.merge("", a, b)));
+            gather(body, (id, entry) -> batch.put(id, entry.get(1)));
         }
     }
 

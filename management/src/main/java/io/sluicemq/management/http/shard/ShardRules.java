@@ -43,12 +43,11 @@ public final class ShardRules {
                 + "|vhosts/_/[a-z-]*permissions)"),
         /** The handler queries the shards itself. */
         HANDLER("GET (shards|definitions)"),
-        /** A paged list of what has a part on each shard. */
-        SUMMED_LIST("GET (queues|topics|subscriptions|addresses|bindings|exchanges)(/_)?"),
 
         /** A paged list of what belongs to one shard. */
         LIST("GET (connections|connections/username/_|channels|vhosts/_/(connections|channels)|(consumers|xa)(/_)?"
-                + "|links(/_){0,2}|(federation-links|shovels)(/_)?)"),
+                + "|links(/_){0,2}|(federation-links|shovels|queues|topics|subscriptions|addresses|bindings"
+                + "|exchanges)(/_)?)"),
 
         /** A sum that also shows the part of each shard. */
         DETAIL("GET ((queues|topics|subscriptions)/_/_|why)"),
@@ -139,7 +138,7 @@ public final class ShardRules {
                 case CATALOG -> atCatalogShard(shards);
                 case LIMIT, HOLDER, SETTINGS, ANY -> onOneShard(shards);
                 case PROCESS, HANDLER -> placement != null ? onOneShard(shards) : route.handler().handle(call);
-                case SUMMED_LIST, LIST -> list(call, shards, rule == Rule.SUMMED_LIST);
+                case LIST -> list(call, shards);
                 case DETAIL, SUM, ROWS -> ApiResponse.of(trim(route, call, merge(shards, rule)));
                 case ONE -> one(shards);
                 case EVERY -> placement != null ? onOneShard(shards) : onEveryShard(shards);
@@ -180,10 +179,10 @@ public final class ShardRules {
         return shards.send(ShardPart.whole(shards.names().getFirst()), shards.origin());
     }
 
-    private ApiResponse list(ApiRequest call, ShardRequests shards, boolean summed) {
+    private ApiResponse list(ApiRequest call, ShardRequests shards) {
         call.acquire(lists, "too many concurrent requests for lists");
         try {
-            return new ListMerger(call, shards, summed).respond();
+            return new ListMerger(call, shards).respond();
         } finally {
             lists.release();
         }

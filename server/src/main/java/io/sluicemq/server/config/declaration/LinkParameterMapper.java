@@ -186,7 +186,8 @@ public final class LinkParameterMapper {
     private BridgeConfig upstream(VirtualHostPolicies policies) {
         String queue = shortText("queue");
         List<Endpoint> brokers = endpoints("uri");
-        require(brokers.getFirst().url != null, "expected a URI with the host of the other broker");
+        require(brokers.getFirst().url != null,
+                "expected a URI with the host of the other broker; configure a federation to link two virtual hosts");
         Map<String, Object> arguments = new HashMap<>();
         for (String key : List.of("expires", "message-ttl")) {
             long millis = parse(key, text(key), MAX_MILLIS);

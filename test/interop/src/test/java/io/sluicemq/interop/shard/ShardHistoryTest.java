@@ -57,23 +57,4 @@ class ShardHistoryTest {
         assertThat(shards.channel("a").basicGet("orders", true).getBody()).asString().isEqualTo("b1");
         assertThat(a.run(new TraceCommand(), "unknown").exitCode()).isOne();
     }
-
-    @Test
-    void shouldNameTheLinkAndReplayATransferredMessageOnce() throws Exception {
-        shards.placements = "{virtual-host: /, partitioned: true}";
-        shards.startAll();
-        eventually(() -> a.get("overview"));
-        assertThat(a.send("PUT", "/api/queues/%2F/orders", "{\"durable\":true}").statusCode()).isEqualTo(201);
-        a.fill("orders", 1);
-        b.fill("orders", 1);
-        shards.channel("b").basicConsume("orders", true, (_, _) -> {}, _ -> {});
-
-        eventually(
-                () -> assertThat(ShardOperator.json(a.send("POST", "/api/trace/%2F", "{}")).findValuesAsString("state"))
-                        .containsExactlyInAnyOrder("transferred", "auto-acknowledged", "auto-acknowledged"));
-
-        eventually(() -> assertThat(b.run(new TraceCommand()).out()).contains("transferred by link"));
-        eventually(() -> assertThat(a.run(new ReplayCommand(), "orders", "--dry-run").err())
-                .endsWith("2 messages would be replayed\n"));
-    }
 }

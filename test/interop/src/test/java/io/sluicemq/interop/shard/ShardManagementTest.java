@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import io.sluicemq.cli.admin.BrowseCommand;
-import io.sluicemq.cli.admin.DescribeCommand;
 import io.sluicemq.cli.admin.ExportMessagesCommand;
 import io.sluicemq.cli.admin.ImportMessagesCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;
@@ -22,7 +21,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -31,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
-/** The HTTP API, the command line and the console over virtual hosts with three partitions. */
+/** The HTTP API, the command line and the console over three shards, of which a holds {@code other} and c {@code /}. */
 @Tag("full")
 class ShardManagementTest {
 
@@ -43,7 +41,7 @@ class ShardManagementTest {
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
-        shards.placements = "{virtual-host: /, partitioned: true}, {virtual-host: other, partitioned: true}";
+        shards.placements = "{virtual-host: /, shards: [c]}, {virtual-host: other, shards: [a]}";
         shards.yaml = ShardOperator.YAML + """
                 address-settings:
                   - {match: tight, max-size-messages: 2, address-full-policy: block}
@@ -71,69 +69,59 @@ class ShardManagementTest {
         shards.close();
     }
 
-    private static void fill(String queue, int onA, int onB, int onC) throws Exception {
-        assertThat(b.send("PUT", "/api/queues/%2F/" + queue, "{\"durable\":true}").statusCode()).isEqualTo(201);
-        a.fill(queue, onA);
-        b.fill(queue, onB);
-        c.fill(queue, onC);
+    private static void fill(String queue, int onA, int onC) throws Exception {
+        a.fill("other", queue, onA);
+        c.fill("/", queue, onC);
     }
 
     private static List<String> column(JsonNode rows, String field) {
         return rows.valueStream().map(each -> each.path(field).asString()).toList();
     }
 
-    private static List<String> partitions(String queue) throws Exception {
-        return column(b.get("queues/%2F/" + queue).path("shards"), "messages");
-    }
-
     @Test
-    void shouldSortAndPageQueuesByTheirSums() throws Exception {
-        fill("sort.even", 3, 3, 3); // the longest queue, but on no single shard
-        fill("sort.left", 4, 4, 0);
-        fill("sort.right", 0, 0, 5);
-
+    void shouldSortAndPageTheQueuesOfAllShards() throws Exception {
+        fill("sort.left", 4, 1);
+        fill("sort.right", 2, 5);
         String list = "queues?name=sort.&sort=messages&sort_reverse=true&page_size=2&page=";
+
         JsonNode first = b.get(list + 1);
-        assertThat(column(first.path("items"), "name")).containsExactly("sort.even", "sort.left");
-        assertThat(column(first.path("items"), "messages")).containsExactly("9", "8");
-        assertThat(first.path("filtered_count").asInt()).isEqualTo(3);
-        assertThat(b.get(list + "2&columns=name").path("items")).hasToString("[{\"name\":\"sort.right\"}]");
-        assertThat(column(b.get(list + "1&shard=c").path("items"), "messages")).containsExactly("5", "3");
-        assertThat(column(b.get("addresses?name=sort."), "used_messages")).containsExactly("9", "8", "5");
-        assertThat(partitions("sort.left")).containsExactly("4", "4", "0");
-        assertThat(b.run(new DescribeCommand(), "queue", "sort.right").out()).containsPattern("c +running +5 ");
+
+        assertThat(column(first.path("items"), "shard")).containsExactly("c", "a");
+        assertThat(column(first.path("items"), "messages")).containsExactly("5", "4");
+        assertThat(first.path("filtered_count").asInt()).isEqualTo(4);
+        assertThat(b.get(list + "2&columns=name").path("items"))
+                .hasToString("[{\"name\":\"sort.right\"},{\"name\":\"sort.left\"}]");
+        assertThat(column(b.get(list + "1&shard=c").path("items"), "messages")).containsExactly("5", "1");
+        assertThat(column(b.get("addresses?name=sort."), "used_messages")).containsExactlyInAnyOrder("1", "2", "4",
+                "5");
         assertThat(b.send("GET", "/api/queues?shard=d", "").statusCode()).isEqualTo(400);
         assertThat(b.send("GET", "/api/queues?sort=size", "").statusCode()).isEqualTo(400);
         assertThat(b.send("DELETE", "/api/queues/%2F/sort.left/contents?shard=a", "").statusCode()).isEqualTo(400);
     }
 
     @Test
-    void shouldExplainTheBacklogsAndRoutesOfEveryShard() throws Exception {
-        fill("backlog", 30, 0, 0);
+    void shouldExplainTheBacklogsAndRoutesOfAnotherShard() throws Exception {
+        fill("backlog", 0, 30);
         Channel channel = shards.channel("c");
         assertThat(
                 b.send("POST", "/api/bindings/%2F/e/amq.topic/q/backlog", "{\"routing_key\":\"backlog\"}").statusCode())
                 .isEqualTo(201);
         channel.basicPublish("amq.topic", "backlug", null, new byte[1]);
 
-        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "amq.topic").out()).containsSubsequence(
-                "Shard a:", "30 ready", "cause: no consumer", "Shard c:", "topic backlug",
+        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "amq.topic").out()).contains(
+                "Shard c:", "30 ready", "cause: no consumer", "topic backlug",
                 "nearest binding: 'backlog'"));
         assertThat(b.run(new RouteCommand(), "amq.topic", "--key", "backlog").out())
                 .containsOnlyOnce("queue backlog via topic backlog");
 
-        channel.basicQos(1);
-        channel.basicConsume("backlog", false, (_, _) -> {}, _ -> {});
-        eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "backlog").out())
-                .containsSubsequence("Shard a:", "cause: remote consumers", "Shard c:", "1 unacknowledged"));
         channel.getConnection().close();
         assertThat(b.send("DELETE", "/api/queues/%2F/backlog", "").statusCode()).isEqualTo(204);
     }
 
     @Test
-    void shouldListMoreLocalQueuesThanOneBatch() throws Exception {
+    void shouldListMoreQueuesThanOneBatch() throws Exception {
         List<String> names = new ArrayList<>();
-        List<Channel> owners = List.of(shards.channel("a"), shards.channel("c"));
+        List<Channel> owners = List.of(shards.channel("a", "guest", "guest", "other"), shards.channel("c"));
         for (int i = 0; i < 600; i++) {
             names.add(owners.get(i % 2).queueDeclare().getQueue());
         }
@@ -146,16 +134,9 @@ class ShardManagementTest {
     }
 
     @Test
-    void shouldCountSharedQueuesOnceAndRespectPermissions() throws Exception {
-        for (String shard : List.of("a", "b", "c")) {
-            Channel channel = shards.channel(shard, "guest", "guest", "other");
-            channel.queueDeclare("audit", true, false, false, Map.of());
-            channel.queueBind("audit", "amq.topic", "prices");
-            if (shard.equals("c")) {
-                channel.basicConsume("audit", true, (_, _) -> {}, _ -> {});
-            }
-        }
-        fill("secret", 1, 1, 1);
+    void shouldRespectPermissions() throws Exception {
+        shards.channel("c", "guest", "guest", "other").basicConsume("audit", true, (_, _) -> {}, _ -> {});
+        c.fill("secret", 1);
         ShardOperator tenant = new ShardOperator(shards, "b", "tenant");
         eventually(() -> tenant.get("overview"));
 
@@ -163,9 +144,10 @@ class ShardManagementTest {
         assertThat(topic.path("subscriptions").asInt()).isEqualTo(2);
         assertThat(topic.path("offline_subscriptions").asInt()).isEqualTo(1);
         assertThat(tenant.get("queues/other/audit").path("consumers").asInt()).isEqualTo(1);
-        assertThat(column(tenant.get("consumers"), "shard")).containsExactly("c");
-        assertThat(column(tenant.get("queues"), "vhost")).containsExactly("other", "other");
-        assertThat(tenant.get("overview").at("/queue_totals/messages").asInt()).isZero();
+        assertThat(column(tenant.get("consumers"), "shard")).containsExactly("a");
+        assertThat(column(tenant.get("queues"), "vhost")).containsOnly("other");
+        assertThat(tenant.get("overview").at("/queue_totals/messages").asInt())
+                .isEqualTo(b.get("vhosts/other").path("messages").asInt());
         assertThat(tenant.send("GET", "/api/queues/%2F/secret?shard=c", "").statusCode()).isEqualTo(403);
         assertThat(tenant.send("POST", "/api/queues/%2F/secret/delete", "{}").statusCode()).isEqualTo(403);
         assertThat(tenant.send("POST", "/api/shards/c/drain", "{}").statusCode()).isEqualTo(403);
@@ -174,18 +156,6 @@ class ShardManagementTest {
             assertThat(tenant.get("overview").at("/object_totals/queues").asInt()).isGreaterThanOrEqualTo(all)
                     .isEqualTo(b.get("vhosts/other").path("queues").asInt());
         });
-    }
-
-    @Test
-    void shouldCountTrafficButNotConsumersBetweenShards() throws Exception {
-        fill("pulled", 5, 0, 0);
-        shards.channel("c").basicConsume("pulled", false, (_, _) -> {}, _ -> {});
-
-        eventually(() -> assertThat(partitions("pulled")).containsExactly("0", "0", "5"));
-        assertThat(b.get("queues/%2F/pulled").path("consumers").asInt()).isEqualTo(1);
-        assertThat(column(b.get("consumers?name=pulled"), "shard")).containsExactly("c");
-        assertThat(b.get("shards").at("/0/sent").asInt()).isGreaterThanOrEqualTo(5);
-        assertThat(b.get("shards").at("/2/received").asInt()).isGreaterThanOrEqualTo(5);
     }
 
     @Test
@@ -206,35 +176,34 @@ class ShardManagementTest {
 
     @Test
     void shouldNameShardThatBlocksProducer() throws Exception {
-        fill("tight", 0, 1, 2);
+        c.fill("tight", 2);
         Channel producer = shards.channel("c");
         producer.basicPublish("", "tight", null, new byte[1]);
 
         eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "tight").out())
-                .containsPattern("Shard b:\n  queue tight in virtual host /: no producers blocked")
                 .containsPattern("Shard c:\n  queue tight in virtual host /: 1 producer blocked"));
         eventually(() -> assertThat(b.run(new WhyBlockedCommand(), "--since", "1h").out())
                 .contains("queue tight in virtual host / on shard c: blocked"));
         assertThat(b.get("queues/%2F/tight").path("state").asString()).isEqualTo("flow");
         assertThat(column(b.get("flow?vhost=%2F&name=tight").path("waiting"), "shard")).containsExactly("c");
         assertThat(
-                b.send("POST", "/api/queues/%2F/tight/get?shard=c", "{\"ackmode\":\"ack_requeue_false\",\"count\":2}")
+                b.send("POST", "/api/queues/%2F/tight/get", "{\"ackmode\":\"ack_requeue_false\",\"count\":2}")
                         .body())
                 .contains("c0", "c1");
         producer.waitForConfirmsOrDie(60_000);
     }
 
     @Test
-    void shouldOperateOnMessagesOfAllPartitions(@TempDir Path directory) throws Exception {
-        fill("source", 2, 0, 3);
-        fill("target", 0, 0, 0);
+    void shouldOperateOnMessagesOfAnotherShard(@TempDir Path directory) throws Exception {
+        c.fill("source", 5);
+        c.fill("target", 0);
         Path file = directory.resolve("export.jsonl");
 
-        assertThat(b.run(new BrowseCommand(), "source").out()).containsSubsequence("a0", "a1", "c0", "c1", "c2");
+        assertThat(b.run(new BrowseCommand(), "source").out()).containsSubsequence("c0", "c1", "c2", "c3", "c4");
         JsonNode messages = ShardOperator.json(b.send("POST", "/api/queues/%2F/source/browse", "{\"count\":4}"));
-        assertThat(column(messages, "payload")).containsExactly("a0", "a1", "c0", "c1");
+        assertThat(column(messages, "payload")).containsExactly("c0", "c1", "c2", "c3");
         assertThat(b.send("GET", "/api/queues/%2F/source/messages/" + messages.at("/3/id").asString() + "/body", "")
-                .body()).isEqualTo("c1");
+                .body()).isEqualTo("c3");
         assertThat(b.send("POST", "/api/queues/%2F/source/export", "{}").body().lines()).hasSize(5);
         assertThat(b.run(new ExportMessagesCommand(), "source", file.toString()).exitCode()).isZero();
         assertThat(Files.readAllLines(file)).hasSize(5);
@@ -249,21 +218,20 @@ class ShardManagementTest {
         assertThat(b.run(new MessageOperationCommand.Move(), "source", "--to", "target", "--count", "3"))
                 .isEqualTo(new Result(0, "", "3 messages moved, 2 remaining\n"));
         assertThat(b.run(new ImportMessagesCommand(), "target", file.toString()).exitCode()).isZero();
-        assertThat(partitions("source")).containsExactly("0", "0", "2");
-        assertThat(partitions("target")).containsExactly("4", "5", "3");
+        assertThat(b.get("queues/%2F/source").path("messages").asInt()).isEqualTo(2);
+        assertThat(b.get("queues/%2F/target").path("messages").asInt()).isEqualTo(12);
         assertThat(column(a.get("operations/%2F"), "action")).containsSubsequence("move", "copy", "copy");
         assertThat(b.send("POST", "/api/queues/%2F/source/delete", "{\"selector\":\"(\"}").statusCode()).isEqualTo(400);
     }
 
     @Test
-    void shouldMarkResultsAsPartialWhileShardIsDown(@TempDir Path directory) throws Exception {
-        fill("partial", 1, 2, 4);
-        fill("partial.target", 0, 0, 0);
+    void shouldMarkResultsAsPartialWhileShardIsDown() throws Exception {
+        fill("partial", 1, 4);
         shards.stop("a");
         try {
             HttpResponse<String> list = b.send("GET", "/api/queues?name=partial", "");
             assertThat(list.headers().firstValue("SluiceMQ-Partial").orElseThrow()).startsWith("shard a: ");
-            assertThat(column(ShardOperator.json(list), "messages")).containsExactly("6", "0");
+            assertThat(column(ShardOperator.json(list), "messages")).containsExactly("4");
             assertThat(b.run(new ListResourcesCommand(), "queues").err()).startsWith("Partial result, without shard a");
             assertThat(b.run(new ListResourcesCommand(), "shards").out()).containsPattern("\na +unavailable +yes")
                     .containsPattern("\nc +running .*not connected to a");
@@ -272,16 +240,12 @@ class ShardManagementTest {
             assertThat(b.send("GET", "/health/ready", "").statusCode()).isEqualTo(200);
             assertThat(b.send("PUT", "/api/vhosts/new", "{}").body()).contains("catalog");
             assertThat(b.send("DELETE", "/api/connections/username/nobody", "").statusCode()).isEqualTo(503);
-            assertThat(b.run(new ExportMessagesCommand(), "partial", directory.resolve("out").toString()).exitCode())
-                    .isEqualTo(1);
-            Result move = b.run(new MessageOperationCommand.Move(), "partial", "--to", "partial.target");
-            assertThat(move.exitCode()).isEqualTo(1);
-            assertThat(move.err()).contains("6 messages moved", "shard a");
+            assertThat(b.send("POST", "/api/queues/other/partial/export", "{}").statusCode()).isEqualTo(503);
         } finally {
             shards.start("a");
             awaitAnswers();
         }
-        assertThat(partitions("partial")).containsExactly("1", "0", "0");
+        assertThat(b.get("queues/other/partial").path("messages").asInt()).isOne();
     }
 
     @Test
@@ -294,11 +258,11 @@ class ShardManagementTest {
 
     @Test
     void shouldShowShardsInConsole() throws Exception {
-        fill("shown", 1, 2, 3);
+        c.fill("shown", 3);
         try (ConsoleBrowser browser = new ConsoleBrowser()) {
             browser.open(b.url() + "/#/queues/%2F/shown");
             browser.submit("name", "guest", "guest");
-            browser.awaitText("arunning1");
+            browser.awaitText("Queue shown");
             for (String page : List.of("Queue shown:flow", "All connections:connections",
                     "Blocking episodes:why", "a (catalog):shards")) {
                 browser.open(b.url() + "/#/" + page.substring(page.indexOf(':') + 1));

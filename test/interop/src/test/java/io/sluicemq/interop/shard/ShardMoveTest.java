@@ -361,19 +361,13 @@ class ShardMoveTest {
     @Test
     void shouldDrainAndRemoveTheCatalogShard() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
-        shards.yaml = ShardOperator.YAML.replace("[/, other]", "[/, other, wide]");
-        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [a]},"
-                + " {virtual-host: wide, partitioned: true}";
+        shards.yaml = ShardOperator.YAML;
+        shards.placements = "{virtual-host: /, shards: [a]}, {virtual-host: other, shards: [a]}";
         shards.startAll();
         operator = new ShardOperator(shards, "c", "guest");
         publish(declare("a", "q", Map.of()), "q", PERSISTENT, "kept");
 
-        assertThat(operator.send("PUT", "/api/queues/wide/q", "{\"durable\":true}").statusCode()).isEqualTo(201);
-        publish(shards.channel("a", "guest", "guest", "wide"), "q", PERSISTENT, "partitioned");
-
-        assertThat(shard("move wide b").err()).contains("it is partitioned");
         assertThat(shard("drain a --dry-run").out()).containsPattern("a +/ +b +1 ").containsPattern("a +other +c +0 ");
-        assertThat(shard("drain a --dry-run").err()).containsOnlyOnce("The partition of").contains("vhost 'wide'");
         succeed("drain a");
 
         shards.awaitConnected();
@@ -381,8 +375,7 @@ class ShardMoveTest {
         shards.members.remove("a");
         shards.placements = "";
         shards.reload("b");
-        assertThat(operator.get("shards").findValues("vhosts")).hasToString("[[\"/\",\"wide\"], [\"other\",\"wide\"]]");
-        assertThat(operator.get("queues/wide/q").path("messages").asInt()).isOne();
+        assertThat(operator.get("shards").findValues("vhosts")).hasToString("[[\"/\"], [\"other\"]]");
         assertThat(takeAll(shards.channel("c"), "q")).containsExactly("kept");
     }
 

@@ -69,9 +69,13 @@ record ShardOperator(ShardedBrokers shards, String shard, String user) {
         return new Result(exitCode, out.toString(), err.toString());
     }
 
-    /** Publishes confirmed messages with bodies such as {@code b0} to this shard's partition of a queue. */
+    /** Publishes confirmed messages with bodies such as {@code b0} through this shard to a queue of {@code /}. */
     void fill(String queue, int count) throws Exception {
-        Channel channel = shards.channel(shard);
+        fill("/", queue, count);
+    }
+
+    void fill(String virtualHost, String queue, int count) throws Exception {
+        Channel channel = shards.channel(shard, "guest", "guest", virtualHost);
         channel.queueDeclare(queue, true, false, false, Map.of());
         for (int i = 0; i < count; i++) {
             channel.basicPublish(

@@ -63,11 +63,13 @@ class ShardPlacementTest {
         expect(201, "PUT", "vhosts/auto", "{}");
         expect(201, "PUT", "queues/auto/q", "{}");
         assertThat(c.run(new DeclareCommand(), "vhost", "named", "--shard", "b").exitCode()).isZero();
-        assertThat(c.run(new DeclareCommand(), "vhost", "wide", "--partitioned", "--shard", "a,c").exitCode()).isZero();
+        assertThat(c.run(new DeclareCommand(), "vhost", "second", "--shard", "c").exitCode()).isZero();
+        expect(400, "PUT", "vhosts/wide", "{\"shards\":[\"a\",\"c\"]}");
+        expect(400, "PUT", "vhosts/wide", "{\"partitioned\":true}");
 
-        assertThat(shards.catalog("a").state().served()).containsExactly("other", "wide");
+        assertThat(shards.catalog("a").state().served()).containsExactly("other");
         assertThat(shards.catalog("b").state().served()).containsExactly("/", "named");
-        assertThat(shards.catalog("c").state().served()).containsExactly("auto", "wide");
+        assertThat(shards.catalog("c").state().served()).containsExactly("auto", "second");
         assertThat(c.run(new ListResourcesCommand(), "vhosts").out()).containsPattern("\nnamed +b ");
         assertThat(c.run(new ListResourcesCommand(), "shards").out()).containsPattern("\na +running +yes +other");
         assertThat(expect(409, "PUT", "vhosts/named", "{'shards':['a']}")).contains("already exists on shard b");

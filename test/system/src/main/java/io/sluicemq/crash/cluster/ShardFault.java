@@ -24,7 +24,7 @@ enum ShardFault {
     MOVE_AND_KILL(4),
     /** Adds a shard, or else drains and removes one, sometimes with a kill during the drain. */
     ADD_OR_DRAIN(2),
-    /** Drains the cluster, and then returns the catalog and a partition to it. */
+    /** Drains the cluster, and then returns the catalog to it. */
     DRAIN_GROUP(1),
     /** Deletes the directory of a node of the cluster, and replaces the member. */
     WIPE_NODE(1),
@@ -36,7 +36,7 @@ enum ShardFault {
     WIPE_SHARD(1),
     /** Restores a single broker from a backup or a copy with a virtual host that has since moved away. */
     RESTORE_SHARD(1),
-    /** Backs up all shards while consumers prefetch, deletes all directories, and restores the set. */
+    /** Backs up all shards while consumers prefetch, deletes all directories, and restores them. */
     RESTORE_ALL(1);
 
     private final int weight;

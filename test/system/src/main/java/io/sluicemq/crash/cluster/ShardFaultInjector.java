@@ -1,9 +1,10 @@
 package io.sluicemq.crash.cluster;
 
+import static io.sluicemq.crash.cluster.ShardProcesses.FEDERATED;
 import static io.sluicemq.crash.cluster.ShardProcesses.GROUP;
+import static io.sluicemq.crash.cluster.ShardProcesses.INTAKE;
 import static io.sluicemq.crash.cluster.ShardProcesses.ORDINARY;
 import static io.sluicemq.crash.cluster.ShardProcesses.OTHER_SHARDS;
-import static io.sluicemq.crash.cluster.ShardProcesses.PARTITIONED;
 
 import io.sluicemq.crash.CrashCampaign;
 import io.sluicemq.management.AdminSocket;
@@ -256,21 +257,17 @@ final class ShardFaultInjector {
     }
 
     private void wipeShard(String shard) throws IOException, InterruptedException {
-        moveOff(shard, "/");
-        workload.histories.get(PARTITIONED).pauseProducers();
+        for (String virtualHost : List.of("/", FEDERATED, INTAKE)) {
+            moveOff(shard, virtualHost);
+        }
         consumeAll(ORDINARY);
-        consumeAll(PARTITIONED);
-        shards.awaitEmptyPartitions();
         wipe(shard);
         startWithProblem(shard, "is missing");
         workload.probes.get(ORDINARY).rewind(0);
         shards.accept(shard);
     }
 
-    /** The partitions stay idle until the kill, because one of them cannot be set back without the others. */
     private void restoreShard(String shard) throws IOException, InterruptedException {
-        consumeAll(PARTITIONED);
-        shards.awaitEmptyPartitions();
         Path older = shards.backup(shard);
         if (random.nextInt(3) == 0) {
             older = copy(shard);
@@ -281,20 +278,22 @@ final class ShardFaultInjector {
         for (String virtualHost : ShardWorkload.MOVABLE) {
             moveOff(shard, virtualHost);
         }
-        Files.deleteIfExists(older.resolve("backup-set.txt")); // accepts that the other partitions are not restored
         restore(shard, older);
         startWithProblem(shard, "unused copy");
         shards.accept(shard);
     }
 
+    /** The backups are taken at different times, so no message may cross the federation between them. */
     private void restoreAll() throws IOException, InterruptedException {
+        consumeAll(FEDERATED);
+        shards.awaitEmptyIntake();
         for (HistoryWorkload history : workload.histories.values()) {
             history.pause(true);
         }
         Map<HolderProbe, Long> lengths = new HashMap<>();
         workload.probes.values().forEach(probe -> lengths.put(probe, probe.confirmedLength()));
         Amqp091HistoryClient prefetcher =
-                workload.histories.get(PARTITIONED).prefetchRetained(pick(shards.processes()));
+                workload.histories.get(ORDINARY).prefetchRetained(pick(shards.processes()));
         shards.backUpAll();
         for (String process : shards.processes()) {
             wipe(process);

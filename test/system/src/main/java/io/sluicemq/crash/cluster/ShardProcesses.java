@@ -11,12 +11,10 @@ import java.io.StringWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -26,7 +24,7 @@ import tools.jackson.databind.json.JsonMapper;
 /**
  * Makes a cluster the catalog shard among single brokers, and operates them. Shards reach each process through a proxy,
  * and clients directly. Blocking a proxy stops the connections that other shards have opened to its process: relayed
- * clients, and the control and data connections of the shards whose names sort first.
+ * clients, links, and the control connections of the shards whose names sort first.
  */
 final class ShardProcesses {
     /** The shard that is the cluster. It starts with the virtual host {@code /}. */
@@ -37,8 +35,10 @@ final class ShardProcesses {
 
     static final String ORDINARY = "orders";
 
-    /** A virtual host with a partition on every shard. */
-    static final String PARTITIONED = "jobs";
+    /** Its federation, which has no URL, pulls every queue of {@link #INTAKE}. It starts on the first single broker. */
+    static final String FEDERATED = "jobs";
+    /** Receives the messages that the clients of {@link #FEDERATED} publish. It starts on the cluster. */
+    static final String INTAKE = "intake";
 
     /** The sender and initiator of all traffic between shards in a {@link PartitionableNetwork.Partition}. */
     static final String OTHER_SHARDS = "shards";
@@ -104,7 +104,8 @@ final class ShardProcesses {
         String members = names().stream().map(this::member).collect(Collectors.joining());
         for (String process : settings.keySet()) {
             Files.writeString(cluster.config(process), settings.get(process) + """
-                    virtual-hosts: [/, %1$s, %2$s]
+                    virtual-hosts: [/, %1$s, %2$s, %8$s]
+                    federations: [{name: jobs, virtual-host: %2$s, remote-virtual-host: %8$s, queues: ["#"]}]
                     declarations: %3$s
                     shards:
                       name: %4$s
@@ -112,10 +113,11 @@ final class ShardProcesses {
                       placements:
                         - {virtual-host: /, shards: [%5$s]}
                         - {virtual-host: %1$s, shards: [%6$s]}
-                        - {virtual-host: %2$s, partitioned: true}
+                        - {virtual-host: %2$s, shards: [%6$s]}
+                        - {virtual-host: %8$s, shards: [%5$s]}
                       members:
-                    %7$s""".formatted(ORDINARY, PARTITIONED, declarations,
-                    cluster.nodes.contains(process) ? GROUP : process, GROUP, singles.getFirst(), members));
+                    %7$s""".formatted(ORDINARY, FEDERATED, declarations,
+                    cluster.nodes.contains(process) ? GROUP : process, GROUP, singles.getFirst(), members, INTAKE));
         }
     }
 
@@ -173,9 +175,9 @@ final class ShardProcesses {
         });
     }
 
-    /** Waits until the partitions have no messages, and therefore no transfers in doubt. */
-    void awaitEmptyPartitions() throws InterruptedException {
-        cluster.await("the partitions are empty", () -> get(path(PARTITIONED)).get("messages").asLong() == 0);
+    /** Waits until the federation's source has no messages, and therefore no transfers in doubt. */
+    void awaitEmptyIntake() throws InterruptedException {
+        cluster.await("the intake is empty", () -> get(path(INTAKE)).get("messages").asLong() == 0);
     }
 
     private static String path(String virtualHost) {
@@ -217,18 +219,13 @@ final class ShardProcesses {
         return cluster.status(cluster.nodes.getFirst()).get("term").asLong();
     }
 
-    /** Adds a single broker with a partition, and returns its name. */
+    /** Adds a single broker , and returns its name. */
     String add() throws IOException, InterruptedException {
         String name = create();
         cluster.start(name);
         operate("POST", "/api/reload", Map.of());
-        addPartitions();
-        return name;
-    }
-
-    private void addPartitions() throws InterruptedException {
         awaitHealthy();
-        operate("PUT", path(PARTITIONED), Map.of("partitioned", true, "shards", names()));
+        return name;
     }
 
     void startDrain(String shard) throws InterruptedException {
@@ -243,11 +240,11 @@ final class ShardProcesses {
         });
     }
 
-    /** Gives the drained cluster the catalog and a partition again. */
+    /** Gives the drained cluster the catalog again. */
     void reinstateGroup() throws InterruptedException {
         operate("DELETE", "/api/shards/" + GROUP + "/drain", null);
         operate("POST", "/api/shards/" + GROUP + "/catalog", Map.of());
-        addPartitions();
+        awaitHealthy();
     }
 
     /** Kills a drained single broker and removes it from the list. */
@@ -270,21 +267,14 @@ final class ShardProcesses {
         return cluster.data(shard + "-backup");
     }
 
-    /** Does what {@code sluicemq backup} does on each shard in turn, until the backups form one set. */
+    /** Does what {@code sluicemq backup} does on each shard in turn. */
     void backUpAll() throws InterruptedException {
-        Map<String, String> sets = new HashMap<>();
-        cluster.await("all shards are backed up as a set", () -> {
-            for (String shard : names()) {
-                // The name of a set is its time.
-                if (!sets.containsKey(shard) || !sets.get(shard).equals(Collections.max(sets.values()))) {
-                    sets.put(shard, backUp(shard));
-                }
-            }
-            return Set.copyOf(sets.values()).size() == 1;
-        });
+        for (String shard : names()) {
+            cluster.await("shard " + shard + " is backed up", () -> backUp(shard));
+        }
     }
 
-    private String backUp(String shard) throws IOException {
+    private boolean backUp(String shard) throws IOException {
         FileTrees.delete(backup(shard));
         var output = new StringWriter();
         var writer = new PrintWriter(output);
@@ -292,7 +282,7 @@ final class ShardProcesses {
         if (DataDirectoryBackup.run(data, backup(shard), null, false, writer, writer) != 0) {
             throw new IOException(output.toString());
         }
-        return Files.readString(backup(shard).resolve("backup-set.txt"));
+        return true;
     }
 
     /** Repeats a request until it succeeds, as an operator does after an unknown outcome. */

@@ -1,7 +1,8 @@
 package io.sluicemq.crash.cluster;
 
+import static io.sluicemq.crash.cluster.ShardProcesses.FEDERATED;
+import static io.sluicemq.crash.cluster.ShardProcesses.INTAKE;
 import static io.sluicemq.crash.cluster.ShardProcesses.ORDINARY;
-import static io.sluicemq.crash.cluster.ShardProcesses.PARTITIONED;
 
 import java.io.IOException;
 import java.util.LinkedHashMap;
@@ -11,7 +12,7 @@ import java.util.Random;
 
 /** A {@link HistoryWorkload} for each virtual host of {@link ShardProcesses}, and a probe for each ordinary one. */
 final class ShardWorkload implements AutoCloseable {
-    static final List<String> MOVABLE = List.of("/", ORDINARY);
+    static final List<String> MOVABLE = List.of("/", ORDINARY, FEDERATED, INTAKE);
 
     private static final int MAX_OPERATIONS_PER_CONNECTION = 60;
 
@@ -21,11 +22,11 @@ final class ShardWorkload implements AutoCloseable {
     final Map<String, HolderProbe> probes = new LinkedHashMap<>();
 
     ShardWorkload(ClusterProcesses cluster, int maxPauseMillis) throws IOException {
-        for (String name : List.of("/", ORDINARY, PARTITIONED)) {
+        for (String name : List.of("/", ORDINARY, FEDERATED)) {
             histories.put(name, new HistoryWorkload(cluster,
                     new HistoryWorkload.Profile(name, clients(name), maxPauseMillis, MAX_OPERATIONS_PER_CONNECTION)));
         }
-        MOVABLE.forEach(name -> probes.put(name, new HolderProbe(cluster, name)));
+        List.of("/", ORDINARY).forEach(name -> probes.put(name, new HolderProbe(cluster, name)));
     }
 
     private static Map<String, HistoryClient.Factory> clients(String virtualHost) {
@@ -34,8 +35,11 @@ final class ShardWorkload implements AutoCloseable {
         switch (virtualHost) {
             case ORDINARY -> List.of("amqp091", "amqp010", "stomp")
                     .forEach(name -> selected.put(HistoryClient.ORDERED + name, plain.get(name)));
-            case PARTITIONED ->
-                List.of("amqp091", "amqp10", "openwire").forEach(name -> selected.put(name, plain.get(name)));
+            case FEDERATED -> {
+                Map<String, HistoryClient.Factory> intake = HistoryClients.withoutFailover(INTAKE);
+                List.of("amqp091", "amqp10", "openwire").forEach(name -> selected.put(name, (ports, queue,
+                        consumer) -> (consumer ? plain : intake).get(name).connect(ports, queue, consumer)));
+            }
             default -> {
                 Map<String, HistoryClient.Factory> failover = HistoryClients.withFailover();
                 List.of("artemis-list-xa", "activemq6-durable").forEach(name -> selected.put(name, failover.get(name)));
@@ -50,7 +54,7 @@ final class ShardWorkload implements AutoCloseable {
         Map<String, List<String>> ordinary = histories.get(ORDINARY).queues();
         ordinary.put(HolderProbe.QUEUE, List.of());
         return Map.of("/", Map.of(HolderProbe.QUEUE, List.of()), ORDINARY, ordinary,
-                PARTITIONED, histories.get(PARTITIONED).queues());
+                FEDERATED, histories.get(FEDERATED).queues(), INTAKE, histories.get(FEDERATED).queues());
     }
 
     void start(Random seeds) throws InterruptedException {

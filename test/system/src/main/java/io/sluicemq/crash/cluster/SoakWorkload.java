@@ -1,10 +1,11 @@
 package io.sluicemq.crash.cluster;
 
 import static io.sluicemq.crash.cluster.ClusterProcesses.REMOTE;
+import static io.sluicemq.crash.cluster.ShardProcesses.FEDERATED;
 import static io.sluicemq.crash.cluster.ShardProcesses.FIRST_SINGLE;
 import static io.sluicemq.crash.cluster.ShardProcesses.GROUP;
+import static io.sluicemq.crash.cluster.ShardProcesses.INTAKE;
 import static io.sluicemq.crash.cluster.ShardProcesses.ORDINARY;
-import static io.sluicemq.crash.cluster.ShardProcesses.PARTITIONED;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
@@ -75,17 +76,17 @@ final class SoakWorkload implements AutoCloseable {
      * producer of topics.
      */
     private final List<Flow> flows = List.of(
-            new Flow(PARTITIONED, "amqp091", GROUP, "core", FIRST_SINGLE),
+            new Flow(FEDERATED, "amqp091", GROUP, "core", FIRST_SINGLE),
             new Flow("/", "amqp10", GROUP, MQTT, FIRST_SINGLE),
             new Flow(ORDINARY, "openwire", GROUP, "amqp010", FIRST_SINGLE),
             new Flow("/", MQTT, GROUP, "stomp", FIRST_SINGLE),
             new Flow(ORDINARY, "amqp010", FIRST_SINGLE, "amqp10", GROUP),
-            new Flow(PARTITIONED, "core", FIRST_SINGLE, "amqp091", GROUP),
+            new Flow(FEDERATED, "core", FIRST_SINGLE, "amqp091", GROUP),
             new Flow("/", "openwire", FIRST_SINGLE, MQTT, GROUP),
-            new Flow(PARTITIONED, "stomp", FIRST_SINGLE, "openwire", GROUP),
+            new Flow(FEDERATED, "stomp", FIRST_SINGLE, "openwire", GROUP),
             new Flow("/", "amqp010", GROUP, "stomp", GROUP),
             new Flow("/", "core", GROUP, "amqp010", GROUP),
-            new Flow(PARTITIONED, "stomp", GROUP, "core", GROUP),
+            new Flow(FEDERATED, "stomp", GROUP, "core", GROUP),
             new Flow(ORDINARY, "amqp091", FIRST_SINGLE, "openwire", FIRST_SINGLE),
             new Flow(ORDINARY, "amqp10", FIRST_SINGLE, "amqp091", FIRST_SINGLE),
             new Flow("/", MQTT, FIRST_SINGLE, "amqp10", FIRST_SINGLE),
@@ -122,11 +123,12 @@ final class SoakWorkload implements AutoCloseable {
         }
     }
 
-    /** Returns the queues to configure, which are those that clients may not declare. */
+    /** Returns the queues to configure, which are those of the federation. */
     Map<String, Map<String, List<String>>> queues() {
-        return Map.of(PARTITIONED, flows.stream()
-                .filter(flow -> flow.virtualHost().equals(PARTITIONED))
-                .collect(Collectors.toMap(Flow::name, flow -> List.of(flow.name()))));
+        Map<String, List<String>> queues = flows.stream()
+                .filter(flow -> flow.virtualHost().equals(FEDERATED))
+                .collect(Collectors.toMap(Flow::name, flow -> List.of(flow.name())));
+        return Map.of(FEDERATED, queues, INTAKE, queues);
     }
 
     private boolean declare(Flow flow, String shard) throws Exception {
@@ -153,10 +155,11 @@ final class SoakWorkload implements AutoCloseable {
     private HistoryClient connect(Flow flow, boolean consumer) throws Exception {
         int port = port(consumer ? flow.to() : flow.from());
         String protocol = consumer ? flow.consumer() : flow.producer();
+        String virtualHost = !consumer && flow.virtualHost().equals(FEDERATED) ? INTAKE : flow.virtualHost();
         return switch (protocol) {
             case MQTT -> new MqttHistoryClient(port, flow.name(), consumer);
-            case "amqp010" -> new Amqp010HistoryClient(port, flow.virtualHost(), flow.name(), false);
-            default -> HistoryClients.withoutFailover(flow.virtualHost()).get(protocol).connect(List.of(port),
+            case "amqp010" -> new Amqp010HistoryClient(port, virtualHost, flow.name(), false);
+            default -> HistoryClients.withoutFailover(virtualHost).get(protocol).connect(List.of(port),
                     flow.name(), consumer);
         };
     }
