@@ -43,6 +43,7 @@ import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -59,6 +60,7 @@ import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.LargestHolders;
 import io.sluicemq.broker.routing.Address;
@@ -437,7 +439,8 @@ public abstract class EngineAdmin implements BrokerAdmin {
 
     @Override
     public List<TopologyDeclarations.Rejection> check(TopologyDeclarations declarations, String defaultQueueType) {
-        return new DeclarationPlan(declarations, hosts.get(declarations.virtualHost()), defaultQueueType, filters)
+        return new DeclarationPlan(declarations, hosts.get(declarations.virtualHost()), defaultQueueType, filters,
+                this::storageOf)
                 .rejections();
     }
 
@@ -446,7 +449,8 @@ public abstract class EngineAdmin implements BrokerAdmin {
         VirtualHost host = host(declarations.virtualHost());
 
         return host.freeze().whileActive(
-                new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters)::apply);
+                new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters,
+                        this::storageOf)::apply);
     }
 
     @Override
@@ -553,6 +557,8 @@ public abstract class EngineAdmin implements BrokerAdmin {
                 action, queue, messageAction, progress.andThen(audit::onProgress), audit::onEnd, cancellation)
                 .start(selection));
     }
+
+    protected abstract QueueStorage storageOf(QueueKind kind);
 
     /** Runs an operation in a session of the caller. */
     protected final <T> CompletableFuture<T> begin(AdminCaller caller, String virtualHost,

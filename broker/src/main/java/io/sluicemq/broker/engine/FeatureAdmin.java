@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageTrace;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.admin.OperationAudit;
@@ -15,6 +16,7 @@ import io.sluicemq.broker.feature.history.ReplayOperation;
 import io.sluicemq.broker.feature.history.TraceOperation;
 import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
 import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.session.SessionRegistry;
 import java.time.Duration;
 import java.util.Map;
@@ -32,6 +34,11 @@ final class FeatureAdmin extends EngineAdmin {
             SessionRegistry[] sessions, AdminMessageFactory messageFactory,
             @Nullable Function<String, @Nullable MessageFilter> filters) {
         super(engine, hosts, served, contexts, sessions, messageFactory, filters);
+    }
+
+    @Override
+    protected QueueStorage storageOf(QueueKind kind) {
+        return Features.storageOf(kind);
     }
 
     @Override

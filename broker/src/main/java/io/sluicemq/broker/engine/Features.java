@@ -46,7 +46,7 @@ public final class Features {
                 List.of(new PlacementReplayer(), new SessionReplayer(), new LinkReplayer()), Features::storageOf);
     }
 
-    static QueueStorage storageOf(QueueKind kind) {
+    public static QueueStorage storageOf(QueueKind kind) {
         return switch (kind) {
             case CLIENT, LINK, DEFERRAL -> QueueStorage.ORDINARY;
             case STREAM, HISTORY -> new StreamStorage();

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param journaledIds the ids of the journaled targets
  * @param isSelective whether the caller must apply {@link #forMessage}
  * @param isDelayed see {@link TargetQueueSet#isDelayed}
- * @param persistsAll whether a target is a quorum queue or a stream, which also stores transient messages
+ * @param persistsAll whether a target, such as a quorum queue, also stores transient messages
  * @param filters see {@link TargetQueueSet#filters}
  * @param anycast null unless {@link #forMessage} must choose among some of the targets
  * @param arrivals null if the message arrives in all targets by the address that its producer named
@@ -75,7 +75,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         boolean selective = !filters.isEmpty() || anycast != null || arrivals != null;
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
-            persistsAll |= target.queue().options().quorum() || target.queue().options().stream();
+            persistsAll |= target.queue().persistsAll();
             journaled += target.queue().isJournaled() ? 1 : 0;
         }
         long[] ids = new long[journaled];

@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -17,6 +18,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.BindingFilter;
@@ -52,6 +54,7 @@ public final class DeclarationPlan {
     private final RoutingTable<QueueProxy> existing;
     private final VirtualHostPolicies defaults;
     private final @Nullable Function<String, @Nullable MessageFilter> filters;
+    private final Function<QueueKind, QueueStorage> storage;
     private final List<Rejection> rejections = new ArrayList<>();
     private final Set<String> rejectedExchanges = new HashSet<>();
     private final Set<String> rejectedQueues = new HashSet<>();
@@ -67,7 +70,8 @@ public final class DeclarationPlan {
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
             TopologyDeclarations wanted, @Nullable VirtualHost host, String defaultQueueType,
-            @Nullable Function<String, @Nullable MessageFilter> filters) {
+            @Nullable Function<String, @Nullable MessageFilter> filters, Function<QueueKind, QueueStorage> storage) {
+        this.storage = storage;
         this.host = host;
         this.hostName = wanted.virtualHost();
         this.existing = host == null ? RoutingTable.withDefaults() : host.table();
@@ -145,11 +149,14 @@ public final class DeclarationPlan {
         try {
             QueueOptions.checkDeadLetterStrategy(spec, hostName);
             options = QueueOptions.parse(spec, hostName, filters);
+            storage.apply(spec.kind()).checkDeclaration(spec, options, hostName);
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             return e.error();
         }
         if (ArgumentValidator.QUEUE.check(name, hostName, spec.arguments()) instanceof BrokerError error) {
             return error;
+        } else if (storage.apply(spec.kind()).refuseForeignArguments(spec, hostName) instanceof BrokerError foreign) {
+            return foreign;
         } else if (name.isEmpty() || name.startsWith("amq.") && !name.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
             return reserved(Kind.QUEUE, name);
         } else if (options.exclusive() || options.deletedWithConnection()) {

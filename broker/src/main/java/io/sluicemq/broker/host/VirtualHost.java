@@ -298,7 +298,7 @@ public final class VirtualHost implements RoutingView {
         }
     }
 
-    QueueStorage storageOf(QueueKind kind) {
+    public QueueStorage storageOf(QueueKind kind) {
         return storage.apply(kind);
     }
 

@@ -33,6 +33,11 @@ public class OrdinaryStore implements QueueStore {
     }
 
     @Override
+    public boolean persistsAll() {
+        return queue.options().quorum();
+    }
+
+    @Override
     public boolean isEarly(long notBeforeMillis) {
         return notBeforeMillis != 0 && notBeforeMillis > queue.loop().currentTimeMillis();
     }

@@ -254,7 +254,7 @@ public final class Queue {
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
     public void slowConsumerSettings(@Nullable SlowConsumerSettings settings, SubscriptionKind kind) {
         parts.loop().assertCurrent();
-        if (!parts.isRemoved() && !options().stream()) { // a consumer that lags costs a stream nothing
+        if (!parts.isRemoved() && kind().has(QueueKind.Rule.AWAITS_CONSUMERS)) { // otherwise a lag costs nothing
             parts.slowConsumers().settings(settings, kind);
             parts.overflow().dropOldestFor(0, 0);
         }
@@ -478,6 +478,11 @@ public final class Queue {
             }
         }
         parts.enqueueHandler().enqueuePromised(messages, reserved);
+    }
+
+    /** See {@link QueueStore#persistsAll}. */
+    public boolean persistsAll() {
+        return parts.store().persistsAll();
     }
 
     /** See {@link QueueStore#shrink}. */

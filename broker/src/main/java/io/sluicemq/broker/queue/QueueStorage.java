@@ -1,10 +1,13 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.pending.QueueStore;
+import io.sluicemq.broker.settings.options.ArgumentValidator;
 import io.sluicemq.broker.settings.options.QueueOptions;
+import org.jspecify.annotations.Nullable;
 
 /** How the queues of a kind store, dispatch and recover their messages. The engine chooses one for each kind. */
 public interface QueueStorage {
@@ -23,4 +26,13 @@ public interface QueueStorage {
     default LastValueIndex newLastValueIndex(QueueParts parts) {
         return new LastValueIndex(parts.state(), parts.pager(), parts.dispatcher());
     }
+
+    /** Returns the error if a declaration has an argument that only another kind of queue supports, or null. */
+    default @Nullable BrokerError refuseForeignArguments(QueueSpec spec, String virtualHost) {
+        return ArgumentValidator.refuseStreamArguments(spec.name(), virtualHost, spec.arguments());
+    }
+
+    /** Refuses the options that the store cannot honor. Recovery does not check them again. */
+    default void checkDeclaration(QueueSpec spec, QueueOptions options, String virtualHost)
+            throws QueueOptions.InvalidQueueArgumentException {}
 }

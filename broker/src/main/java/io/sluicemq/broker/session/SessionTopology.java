@@ -284,7 +284,8 @@ public final class SessionTopology implements TopologyOperations {
         if (rejectIf(refusal == null ? authorizer.check(QueueOperation.DECLARE, queue.name()) : refusal, callback)
                 || !session.addresses().queueExists(queue.name())
                         && rejectIf(Conventions.checkQueue(queue, host.name()), callback)
-                || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
+                || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)
+                || rejectIf(host.storageOf(queue.kind()).refuseForeignArguments(queue, host.name()), callback)) {
             return;
         }
         QueueSpec typed = host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name()));
@@ -298,6 +299,7 @@ public final class SessionTopology implements TopologyOperations {
         try {
             QueueOptions.checkDeadLetterStrategy(queue, host.name());
             options = QueueOptions.parse(queue, host.name(), host.filters());
+            host.storageOf(queue.kind()).checkDeclaration(queue, options, host.name());
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             // For an existing queue, the mismatch is a more useful error than the invalid argument.
             QueueProxy existing = host.table().queue(queue.name());

@@ -104,10 +104,8 @@ public final class QueueSettings {
         if (consumerTimeoutMillis() == 0) {
             rule.find(CONSUMER_TIMEOUT).ifPresent(timeout -> inherit(TIMEOUT, timeout.toMillis(), CONSUMER_TIMEOUT));
         }
-        if (queue.kind() == QueueKind.HISTORY) {
-            settings.histories().forEach(history -> history.retentionOf(queue.name()).forEach(
-                    (name, value) -> set(name, value, new Source(Origin.ADDRESS_SETTINGS, history.pattern()))));
-        }
+        settings.histories().forEach(history -> history.retentionOf(queue.name()).forEach(
+                (name, value) -> set(name, value, new Source(Origin.ADDRESS_SETTINGS, history.pattern()))));
         this.options = declared.withArguments(queue, arguments, deadLetters.redelivery(), defaultQueue,
                 settings.deadLettersByTopic(queue));
         // The broker would create the target of a dead letter or a divert again at once.

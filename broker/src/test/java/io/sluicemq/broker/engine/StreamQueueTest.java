@@ -7,6 +7,8 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.engine.TestBodies.Download;
 import io.sluicemq.broker.engine.TestBodies.Upload;
@@ -268,6 +270,25 @@ class StreamQueueTest {
 
         assertThat(consumer.texts()).containsExactly("0", "1", "2", "3", "1", "4");
         assertRange(read("first"), 0, 9);
+    }
+
+    @Test
+    void shouldRefuseWhatOnlyAnotherKindOfQueueSupports() {
+        start(Map.of());
+        Map<String, Object> stream = Map.of("x-queue-type", "stream");
+        Map<QueueSpec, String> refusedArguments = Map.of(
+                new QueueSpec("t", false, false, false, stream), "x-queue-type",
+                new QueueSpec("t", true, false, false, stream).with("x-message-ttl", 1), "x-message-ttl",
+                new QueueSpec("t", true, false, false, stream).with("qpid.priorities", 2), "x-max-priority",
+                new QueueSpec("t", true, false, false, stream).with("x-max-age", "soon"), "x-max-age",
+                new QueueSpec("t", true, false, false, Map.of("x-max-age", "1h")), "x-max-age");
+
+        refusedArguments.forEach((spec, argument) -> assertThat(
+                client.<QueueStatus>asks(reply -> client.client.topology().declareQueue(spec, reply)).error())
+                .isInstanceOfSatisfying(BrokerError.InvalidArgument.class,
+                        error -> assertThat(error.argument()).isEqualTo(argument)));
+        assertThat(client.<QueueStatus>asks(reply -> client.declareDurable("s", Map.of(), reply)).error())
+                .isInstanceOf(BrokerError.Inequivalent.class);
     }
 
     @Test

@@ -49,7 +49,12 @@ final class StreamStore implements QueueStore {
         this.scanner = new StreamScanner(queue, messages, parts.pager(), parts.dispatcher());
     }
 
-    /** Every message needs a durable record, so the stream writes one if the producer has not. */
+    @Override
+    public boolean persistsAll() {
+        return true;
+    }
+
+    /** Writes the record if the producer has not. */
     @Override
     public boolean add(Message message, long position, int portion) {
         if (position != QueueEntry.NOT_JOURNALED) {

@@ -50,6 +50,9 @@ public interface QueueStore {
     /** Accepts a message that the account counts. Returns false if it was released for lack of a journal record. */
     boolean add(Message message, long position, int portion);
 
+    /** Returns whether even a transient message must have a durable record. May be called on any loop. */
+    boolean persistsAll();
+
     /** Returns whether a message with this delivery time, in epoch milliseconds or 0, must be scheduled. */
     boolean isEarly(long notBeforeMillis);
 

@@ -24,7 +24,7 @@ public final class LoopDiskTracker {
     /** Many source queues can share a dead-letter queue, so each gets only a small part of what is left. */
     private static final int DEAD_LETTER_WEIGHT = 16;
 
-    private static final double MAX_KEPT_HISTORY = 0.875;
+    private static final double MAX_KEPT_PART = 0.875;
 
     /** The bytes that a queue has dead-lettered to a queue at its limit, which has no producers of its own to block. */
     private record DeadLettered(QueueDiskState target, long bytes) {}
@@ -226,8 +226,8 @@ public final class LoopDiskTracker {
             return queue.disk().limit(false, false) || changed;
         }
         long bytes = storedBytes(queue);
-        if (queue.kind() == QueueKind.HISTORY) {
-            shrinkHistory(queue, bytes, report);
+        if (queue.kind().account() == QueueKind.Account.NONE) {
+            shrinkIfContended(queue, bytes, report);
             return false;
         }
         long weightedBytes = bytes + DEAD_LETTER_WEIGHT * deadLetteredBytes(queue);
@@ -242,16 +242,16 @@ public final class LoopDiskTracker {
         return queue.disk().limit(limited, limited && shares.limits(queue.holder(), 0, false));
     }
 
-    /** A history gives up its oldest part before any holder can reach its limit. */
-    private void shrinkHistory(Queue stream, long bytes, Report report) {
+    /** A queue that no account limits gives up its oldest part before any holder can reach its limit. */
+    private void shrinkIfContended(Queue queue, long bytes, Report report) {
         if (bytes > 0) {
-            report.add(stream.holder(), bytes, false);
+            report.add(queue.holder(), bytes, false);
         }
-        if (bytes > 0 && shares.isContended() && !stream.isFrozen()) {
+        if (bytes > 0 && shares.isContended() && !queue.isFrozen()) {
             // The ratio of free to used space falls from 1 as the disk fills, so the steps grow.
             long keptBytes =
-                    (long) (bytes * Math.min(MAX_KEPT_HISTORY, (double) shares.freeBytes() / shares.usedBytes()));
-            loop.execute(() -> stream.shrink(keptBytes));
+                    (long) (bytes * Math.min(MAX_KEPT_PART, (double) shares.freeBytes() / shares.usedBytes()));
+            loop.execute(() -> queue.shrink(keptBytes));
         }
     }
 

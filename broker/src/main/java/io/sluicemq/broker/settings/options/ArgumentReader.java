@@ -28,8 +28,7 @@ public record ArgumentReader(String queue, String virtualHost, Map<String, @Null
         return Objects.requireNonNullElse(text(name), fallback);
     }
 
-    @Nullable
-    String text(String name) throws InvalidQueueArgumentException {
+    public @Nullable String text(String name) throws InvalidQueueArgumentException {
         Object value = values.get(name);
         if (value == null) {
             return null;

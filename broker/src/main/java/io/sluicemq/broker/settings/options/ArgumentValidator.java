@@ -2,7 +2,6 @@ package io.sluicemq.broker.settings.options;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.topology.TopologyOperations;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -36,10 +35,6 @@ public enum ArgumentValidator {
                 return new BrokerError.InvalidArgument(
                         kind, resource, virtualHost, each.getKey(), "this argument is not supported");
             }
-        }
-        if (this == QUEUE && !"stream".equals(String.valueOf(arguments.get(TopologyOperations.QueueSpec.TYPE)))
-                && refuseStreamArguments(resource, virtualHost, arguments) instanceof BrokerError error) {
-            return error;
         }
         Object timeout = arguments.get(CONSUMER_TIMEOUT);
         if (kind == Kind.QUEUE && timeout != null && consumerTimeoutMillis(arguments) == 0) {

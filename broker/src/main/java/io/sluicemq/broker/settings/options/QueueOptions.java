@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * {@link ArgumentValidator} handles {@code x-consumer-timeout} and the unsupported arguments of other brokers.
- * {@link QpidArguments} translates those of Qpid. Other arguments are stored but have no effect, as clients expect.
+ * {@link QpidArguments} translates those of Qpid. A kind's storage checks what only it restricts. Other arguments are stored but have no effect, as clients expect.
  */
 public record QueueOptions(
         boolean durable,
@@ -57,8 +57,8 @@ public record QueueOptions(
         int maxPriority,
         boolean singleActiveConsumer,
         long deliveryLimit,
+        String type,
         boolean quorum,
-        boolean stream,
         long maxAgeMillis,
         RedeliveryBackoff redelivery,
         boolean noLocal,
@@ -228,13 +228,12 @@ public record QueueOptions(
         ArgumentReader in = qpid.standard();
         String type = in.text("x-queue-type", "classic");
         switch (type) {
-            case "classic" -> {}
+            case "classic", "stream" -> {}
             case "quorum" -> {
                 if (!spec.durable() || spec.exclusive() || spec.autoDelete()) {
                     throw in.invalid("x-queue-type", "a quorum queue must be durable, not exclusive, not auto-delete");
                 }
             }
-            case "stream" -> StreamArguments.check(spec, qpid);
             default -> throw in.invalid("x-queue-type", "unknown queue type '" + type + "'");
         }
         in.oneOf("x-queue-mode", "default", "default", "lazy");
@@ -265,9 +264,11 @@ public record QueueOptions(
                 maxPriority(in),
                 in.flag("x-single-active-consumer"),
                 deliveryLimit(in),
+                type,
                 type.equals("quorum"),
-                spec.isStream(),
-                spec.isStream() ? StreamArguments.maxAgeMillis(in) : NONE,
+                in.values().get(StreamArguments.MAX_AGE) instanceof CharSequence age
+                        ? StreamArguments.ageMillis(age.toString())
+                        : NONE,
                 redelivery,
                 in.flag("no-local"),
                 filter == null ? in.filter("x-filter", filters) : filter,
@@ -297,6 +298,12 @@ public record QueueOptions(
     private static long deliveryLimit(ArgumentReader in) throws InvalidQueueArgumentException {
         long limit = in.number("x-delivery-limit", NONE, Long.MIN_VALUE, Long.MAX_VALUE);
         return limit < 0 && in.has("x-delivery-limit") ? UNLIMITED_DELIVERIES : limit;
+    }
+
+    /** Returns the arguments of a declaration, with the aliases of Qpid translated. */
+    public static ArgumentReader standardArguments(QueueSpec spec, String virtualHost)
+            throws InvalidQueueArgumentException {
+        return QpidArguments.parse(spec, new ArgumentReader(spec.name(), virtualHost, spec.arguments())).standard();
     }
 
     /** Checks a client's declaration. Recovery does not, because a stored value must not prevent it. */

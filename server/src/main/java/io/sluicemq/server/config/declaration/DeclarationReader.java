@@ -52,6 +52,7 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
+import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.host.DeclarationPlan;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -122,7 +123,8 @@ public final class DeclarationReader {
         TopologyDeclarations resources =
                 new TopologyDeclarations(host, addresses, exchanges, List.copyOf(queues.values()), bindings);
         DeclaredTopology declared = new DeclaredTopology(resources, policies, locations);
-        new DeclarationPlan(resources, null, VirtualHostMetadata.CLASSIC, SelectorFilters::parse).rejections()
+        new DeclarationPlan(resources, null, VirtualHostMetadata.CLASSIC, SelectorFilters::parse, Features::storageOf)
+                .rejections()
                 .forEach(rejection -> problems.add(declared.problem(rejection)));
         return declared;
     }

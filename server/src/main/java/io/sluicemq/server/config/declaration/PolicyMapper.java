@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.option.NameOptionType;
+import io.sluicemq.broker.engine.Features;
 import io.sluicemq.broker.settings.AddressPolicy;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -99,13 +100,14 @@ public final class PolicyMapper {
         // The exchange for a dead-letter routing key may come from the queue's own arguments.
         QueueSpec sample = new QueueSpec("", true, false, false, new HashMap<>(arguments))
                 .with("x-dead-letter-exchange", "");
-        BrokerError error = ArgumentValidator.QUEUE.check("", "", sample.with(QueueSpec.TYPE, "stream").arguments());
+        BrokerError error = ArgumentValidator.QUEUE.check("", "", sample.arguments());
         try {
             QueueOptions.checkDeadLetterStrategy(sample, "");
             QueueOptions.parse(sample, "");
             if (arguments.get(StreamArguments.MAX_AGE) instanceof Object age) {
-                QueueOptions.parse(new QueueSpec("", true, false, false,
-                        Map.of(QueueSpec.TYPE, "stream", StreamArguments.MAX_AGE, age)), "");
+                QueueSpec stream = new QueueSpec("", true, false, false,
+                        Map.of(QueueSpec.TYPE, "stream", StreamArguments.MAX_AGE, age));
+                Features.storageOf(stream.kind()).checkDeclaration(stream, QueueOptions.parse(stream, ""), "");
             }
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             error = e.error();
