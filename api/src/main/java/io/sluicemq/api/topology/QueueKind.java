@@ -137,6 +137,7 @@ public enum QueueKind {
         HOST,
         /** The limit of waiting messages. They have no producer to block, so neither alarms nor their size stop them. */
         WAITING,
+        /** No limit stops it, so it gives up its oldest messages when the disk is short. */
         NONE
     }
 
@@ -152,7 +153,7 @@ public enum QueueKind {
     public enum Rule {
         /** Its bindings make it a subscriber of their topics on this broker. */
         SUBSCRIBER,
-        /** Its messages stay until they are consumed, so its depth is a backlog. */
+        /** Its messages stay until they are consumed, so its depth is a backlog and its consumers can be slow. */
         AWAITS_CONSUMERS,
         /** The address settings that match the queue apply. */
         ADDRESS_SETTINGS,

@@ -182,11 +182,6 @@ public interface TopologyOperations {
             return Objects.toString(arguments.get(TYPE), "classic");
         }
 
-        /** Returns whether the queue keeps its messages after their delivery, and each consumer has its own offset. */
-        public boolean isStream() {
-            return type().equals("stream");
-        }
-
         /** Returns the address that the queue belongs to: its {@link #SUBSCRIPTION_TOPIC}, or else its own name. */
         public String address() {
             return arguments.get(SUBSCRIPTION_TOPIC) instanceof CharSequence topic ? topic.toString() : name;

@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.BrokerEvent.Kind;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations;
@@ -38,7 +39,7 @@ public record TopologyEvents(VirtualHost host) implements TopologyListener {
     }
 
     private void emit(Kind kind, QueueProxy queue) {
-        if (events().isObserved(host.name()) && !queue.ownership().is(Ownership.Kind.INTERNAL)) {
+        if (events().isObserved(host.name()) && queue.spec().kind().visibility() == QueueKind.Visibility.LISTED) {
             events().emit(kind, host.name(), queue.spec().name(), "", fieldsOf(queue));
         }
     }

@@ -355,7 +355,7 @@ final class TransactionBuffer {
         QueueSpec spec = queue.spec();
         QueueOptions options = queue.queue().options();
         return !options.exclusive() && !options.deletedWithConnection()
-                && !queue.ownership().is(Ownership.Kind.TEMPORARY) && !queue.ownership().is(Ownership.Kind.INTERNAL)
+                && !queue.ownership().is(Ownership.Kind.TEMPORARY)
                 && spec.kind().allows(QueueOperation.DECLARE) && !spec.autoDelete()
                 && spec.routingType() == RoutingType.ANYCAST;
     }

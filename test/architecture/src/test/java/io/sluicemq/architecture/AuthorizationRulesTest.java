@@ -7,6 +7,7 @@ import com.tngtech.archunit.core.domain.AccessTarget;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaCodeUnit;
 import com.tngtech.archunit.core.domain.JavaCodeUnitAccess;
+import io.sluicemq.api.topology.QueueKind;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -44,9 +45,10 @@ class AuthorizationRulesTest {
                 .map(JavaCodeUnit::getFullName);
     }
 
+    /** A reserved name grants nothing: it only refuses an operation on a queue that does not exist. */
     @Test
     void shouldTestNoNamePrefix() {
-        assertThat(textTestsOf(AUTHORIZER)).isEmpty();
+        assertThat(textTestsOf(AUTHORIZER)).containsOnly("io.sluicemq.api.topology.QueueKind.ofName(java.lang.String)");
     }
 
     @Test

@@ -12,8 +12,8 @@ import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.Bound;
@@ -137,7 +137,7 @@ public final class EventPublisher implements EventSource.Subscribers {
             return true;
         }
         return event.fields().get(Field.QUEUE) instanceof String name && table.queue(name) instanceof QueueProxy queue
-                && (queue.ownership().is(Ownership.Kind.INTERNAL)
+                && (queue.spec().kind().visibility() != QueueKind.Visibility.LISTED
                         || (event.kind() == Kind.MESSAGE_EXPIRED || event.kind() == Kind.MESSAGE_DEAD_LETTERED)
                                 && table.hasBinding(ServiceNames.EVENT_TOPIC_EXCHANGE, name, null));
     }

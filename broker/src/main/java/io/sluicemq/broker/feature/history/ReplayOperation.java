@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.MessageAction;
 import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admin.AdminActions.AdminAction;
 import io.sluicemq.broker.admin.MessageOperation;
@@ -50,9 +49,7 @@ public final class ReplayOperation extends MessageOperation {
         if (session.producers().checkPublishAccess("", target) instanceof BrokerError refusal) {
             return refusal;
         }
-        // An internal queue would pass the message on to its original address.
-        return session.host().table().queue(target) instanceof QueueProxy queue
-                && !queue.ownership().is(Ownership.Kind.INTERNAL) ? null : session.host().noQueue(target);
+        return session.host().table().target(target) != null ? null : session.host().noQueue(target);
     }
 
     @Override

@@ -23,6 +23,8 @@ final class MqttWireClient {
     final InMemoryBroker.Connection connection;
 
     private final List<Integer> unacknowledged = new ArrayList<>();
+    /** The topics of the messages that have arrived with QoS 1. */
+    final List<String> topicsWithQos = new ArrayList<>();
     private int lastId;
 
     MqttWireClient(InMemoryBroker broker) {
@@ -105,6 +107,13 @@ final class MqttWireClient {
         return receive();
     }
 
+    /** Answers the unacknowledged messages with reason 0x80. */
+    void rejectAll() {
+        while (!unacknowledged.isEmpty()) {
+            connection.send(packet(0x40, unacknowledged.removeFirst(), (byte) 0x80));
+        }
+    }
+
     /** Acknowledges messages until no more arrive. */
     List<String> receiveAll() {
         List<String> all = receive();
@@ -140,6 +149,7 @@ final class MqttWireClient {
         CharSequence topic = content.readCharSequence(content.readUnsignedShort(), UTF_8);
         if ((first & QOS_1) != 0) {
             unacknowledged.add(content.readUnsignedShort());
+            topicsWithQos.add(topic.toString());
         }
         content.skipBytes(readVarint(content));
         return ((first & RETAIN) == 0 ? "" : "retained ") + topic + "=" + content.toString(UTF_8);
