@@ -85,7 +85,7 @@ public record AddressStateCollector(
         parts.add(filter.name() != null
                 ? named(filter.name(), filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
-                        context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES,
+                        context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES,
                         queue -> queue.kind().visibility() == QueueKind.Visibility.HIDDEN
                                 ? null
                                 : queueAccount(queue, filter))));
@@ -147,7 +147,7 @@ public record AddressStateCollector(
         for (LoopContext context : contexts) {
             Map<String, PressureCandidates> found = new HashMap<>();
             parts.add(BatchedLoopQuery
-                    .queryAll(context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES, queue -> {
+                    .queryAll(context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES, queue -> {
                         CapacityAccount account = queue.account();
                         if (!queue.isRemoved() && isUnderPressure(account)) {
                             found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
@@ -297,7 +297,7 @@ public record AddressStateCollector(
         }
         return BatchedLoopQuery.concat(contexts, context -> {
             Collection<Queue> queues =
-                    other.bound() == null ? context.queues() : bound.getOrDefault(context, List.of());
+                    other.bound() == null ? context.queues().all() : bound.getOrDefault(context, List.of());
             PriorityQueue<Queue> largest =
                     new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
             return BatchedLoopQuery.queryAll(context.loop(), () -> queues, BatchedLoopQuery.QUEUES, queue -> {

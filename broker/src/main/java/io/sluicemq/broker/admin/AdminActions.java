@@ -17,9 +17,9 @@ import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.session.ServerSession;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Invariant: the session is closed exactly once, when the action's future completes or is cancelled.
  */
-public record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory messageFactory) {
+public record AdminActions(Broker engine, List<? extends Loop> loops, AdminMessageFactory messageFactory) {
 
     /** The protocol name of admin sessions. */
     private static final String PROTOCOL = "HTTP";
@@ -140,18 +140,18 @@ public record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFa
             AdminCaller caller, String virtualHost, Consumer<AdminAction<T>> operation) {
         CompletableFuture<T> future = new CompletableFuture<>();
         AdminAction<T> action = new AdminAction<>(future);
-        LoopContext context = contexts[Math.floorMod(caller.peer().hashCode(), contexts.length)];
+        Loop loop = loops.get(Math.floorMod(caller.peer().hashCode(), loops.size()));
         SessionSpec spec = new SessionSpec(
                 virtualHost, caller.user(), PROTOCOL + " " + caller.peer(), PROTOCOL, "", action);
         Callback<BrokerSession> connected = Callback.of(opened -> {
             ServerSession session = (ServerSession) opened;
             action.session = session;
-            future.whenComplete((result, failure) -> context.loop().execute(() -> end(session)));
+            future.whenComplete((result, failure) -> loop.execute(() -> end(session)));
             if (!action.isDone()) {
                 action.guarded(() -> operation.accept(action));
             }
         }, action::failed);
-        context.loop().execute(() -> action.guarded(() -> engine.connect(spec, context.loop(), connected)));
+        loop.execute(() -> action.guarded(() -> engine.connect(spec, loop, connected)));
         return future;
     }
 

@@ -9,7 +9,8 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
@@ -37,9 +38,9 @@ final class AdminViewMapper {
                 exchange.published().sum());
     }
 
-    static LoopView loop(LoopContext context, SessionRegistry sessions, long requestedNanos) {
-        return new LoopView(context.loop().index(), context.queues().size(), sessions.all().size(),
-                Math.max(0, context.loop().nanoTime() - requestedNanos));
+    static LoopView loop(Loop loop, LoopQueues queues, SessionRegistry sessions, long requestedNanos) {
+        return new LoopView(loop.index(), queues.all().size(), sessions.all().size(),
+                Math.max(0, loop.nanoTime() - requestedNanos));
     }
 
     static QueueDescriptor info(String virtualHost, QueueProxy proxy) {

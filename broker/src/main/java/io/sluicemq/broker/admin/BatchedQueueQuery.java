@@ -1,8 +1,8 @@
 package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.admin.QueueDescriptor;
+import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -54,19 +54,19 @@ public final class BatchedQueueQuery {
 
     private static <T> CompletableFuture<List<T>> queryBatch(List<QueueDescriptor> batch,
             Function<String, RoutingTable<QueueProxy>> tables, BiFunction<QueueDescriptor, Queue, T> query) {
-        Map<LoopContext, List<IndexedQueue>> byLoop = new HashMap<>();
+        Map<Loop, List<IndexedQueue>> byLoop = new HashMap<>();
         int index = 0;
         for (QueueDescriptor info : batch) {
             QueueProxy proxy = tables.apply(info.virtualHost()).queue(info.name());
             if (proxy != null) {
-                byLoop.computeIfAbsent(proxy.home(), home -> new ArrayList<>())
+                byLoop.computeIfAbsent(proxy.home().loop(), home -> new ArrayList<>())
                         .add(new IndexedQueue(index, info, proxy.queue()));
             }
             index++;
         }
         List<CompletableFuture<List<IndexedResult<T>>>> parts = new ArrayList<>();
-        byLoop.forEach((context, queues) -> parts.add(BatchedLoopQuery.query(
-                context.loop(), queues, BatchedLoopQuery.QUEUES,
+        byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
+                loop, queues, BatchedLoopQuery.QUEUES,
                 each -> each.queue().isRemoved()
                         ? null
                         : new IndexedResult<>(each.index(), query.apply(each.info(), each.queue())))));

@@ -67,7 +67,8 @@ final class BrowseOperation {
             unloaded.clear();
         }
         if (unloaded.poll() instanceof Match match) {
-            action.session().context().bodies().loadPart(match.message(), request.bodyFrom(), request.maxBodyBytes(),
+            action.session().context().storage().bodies().loadPart(match.message(), request.bodyFrom(),
+                    request.maxBodyBytes(),
                     Callback.of(message -> onLoaded(match, message), _ -> onLoaded(match, null)));
             match.release();
         } else if (next == null || action.isDone() || bytes >= MAX_BYTES || views.size() >= request.selection().limit()

@@ -85,6 +85,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -111,7 +112,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
         this.served = served;
         this.contexts = contexts;
         this.addresses = new AddressStateCollector(hosts, contexts, sessions);
-        this.actions = new AdminActions(engine, contexts, messageFactory);
+        this.actions = new AdminActions(engine, Stream.of(contexts).map(LoopContext::loop).toList(), messageFactory);
     }
 
     protected final VirtualHost host(String name) {
@@ -167,7 +168,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
         static LoopOverview of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
             return new LoopOverview(
                     context.metrics().snapshot(), context.metrics().rates(),
-                    AdminViewMapper.loop(context, sessions, requestedNanos));
+                    AdminViewMapper.loop(context.loop(), context.queues(), sessions, requestedNanos));
         }
     }
 
@@ -594,8 +595,9 @@ public abstract class EngineAdmin implements BrokerAdmin {
             if (action.session().producers().checkPublishAccess("", queue) instanceof BrokerError refusal) {
                 action.failed(refusal);
             } else if (!action.failIfTooLarge(bodyBytes)) {
-                action.done(new UploadOperation(action.session().context(), (message, cancellation) -> importMessages(
-                        caller, virtualHost, queue, List.of(message), cancellation)));
+                action.done(new UploadOperation(action.session().context().storage(),
+                        (message, cancellation) -> importMessages(
+                                caller, virtualHost, queue, List.of(message), cancellation)));
             }
         });
     }

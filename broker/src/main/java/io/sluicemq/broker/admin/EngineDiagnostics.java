@@ -54,7 +54,7 @@ record EngineDiagnostics(Function<String, VirtualHost> hosts, LoopContext[] cont
                 }
                 kept.remove();
             }
-            kept.add(backlog.explain(contexts[queue.loop().index()].disk().remainingBytes(queue)));
+            kept.add(backlog.explain(contexts[queue.loop().index()].storage().disk().remainingBytes(queue)));
         }
 
         Ranking ranking() {
@@ -66,12 +66,13 @@ record EngineDiagnostics(Function<String, VirtualHost> hosts, LoopContext[] cont
     public CompletableFuture<Map<String, Ranking>> incidents() {
         return BatchedLoopQuery.concat(contexts, context -> {
             Map<String, TopBacklogs> found = new HashMap<>();
-            return BatchedLoopQuery.queryAll(context.loop(), () -> context.queues(), BatchedLoopQuery.QUEUES, queue -> {
-                if (queue.backlog().isIncident()) {
-                    found.computeIfAbsent(queue.account().virtualHost(), _ -> new TopBacklogs()).add(queue);
-                }
-                return null;
-            }).thenApply(_ -> List.copyOf(found.entrySet()));
+            return BatchedLoopQuery
+                    .queryAll(context.loop(), () -> context.queues().all(), BatchedLoopQuery.QUEUES, queue -> {
+                        if (queue.backlog().isIncident()) {
+                            found.computeIfAbsent(queue.account().virtualHost(), _ -> new TopBacklogs()).add(queue);
+                        }
+                        return null;
+                    }).thenApply(_ -> List.copyOf(found.entrySet()));
         }).thenApply(all -> all.stream()
                 .collect(Collectors.toMap(Map.Entry::getKey, each -> each.getValue().ranking(), Ranking::plus)));
     }

@@ -64,7 +64,7 @@ final class GetOperation {
             handOver();
             return;
         }
-        action.session().context().bodies().loadPart(
+        action.session().context().storage().bodies().loadPart(
                 delivery.message(), 0, maxBodyBytes, Callback.of(message -> onLoaded(delivery, message), this::fail));
     }
 

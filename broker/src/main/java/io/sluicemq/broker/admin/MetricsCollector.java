@@ -49,7 +49,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         boolean awaitsConsumers =
                 !queue.options().nonDestructive()
                         && queue.kind().has(QueueKind.Rule.AWAITS_CONSUMERS);
-        int readPeriod = 1 + contexts[queue.loop().index()].queues().size() / AGE_READS_PER_LOOP;
+        int readPeriod = 1 + contexts[queue.loop().index()].queues().all().size() / AGE_READS_PER_LOOP;
         long oldest = awaitsConsumers
                 ? queue.gauges().sampleOldestMillis(readPeriod, Objects.hash(info.virtualHost(), info.name()))
                 : -1;
@@ -104,7 +104,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
             }
             return new LoopSample(
                     context.metrics().snapshot(),
-                    AdminViewMapper.loop(context, sessions, requestedNanos),
+                    AdminViewMapper.loop(context.loop(), context.queues(), sessions, requestedNanos),
                     protocols, slow, context.alarms().totalNanos(), context.metrics().confirmMetrics().latencyNanos(),
                     context.metrics().blockedNanos().snapshot(), sessions.credits().size());
         }

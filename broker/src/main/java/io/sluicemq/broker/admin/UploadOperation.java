@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
@@ -18,24 +18,24 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Listener {
 
-    private final LoopContext context;
+    private final LoopStorage storage;
     private final BodyWriter writer;
     private final BiFunction<Message, CompletableFuture<?>, CompletableFuture<MessageOperationStatus>> importer;
     private CompletableFuture<@Nullable Void> written = new CompletableFuture<>();
     private @Nullable BrokerError failure;
 
     UploadOperation(
-            LoopContext context,
+            LoopStorage storage,
             BiFunction<Message, CompletableFuture<?>, CompletableFuture<MessageOperationStatus>> importer) {
         this.importer = importer;
-        this.context = context;
-        this.writer = context.bodies().openWriter(this);
+        this.storage = storage;
+        this.writer = storage.bodies().openWriter(this);
     }
 
     @Override
     public CompletableFuture<@Nullable Void> write(byte[] piece) {
         CompletableFuture<@Nullable Void> result = new CompletableFuture<>();
-        context.loop().execute(() -> {
+        storage.loop().execute(() -> {
             written = result;
             if (failure != null) {
                 onFailed(failure);
@@ -60,7 +60,7 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
     @Override
     public CompletableFuture<MessageOperationStatus> finish(Message message, CompletableFuture<?> cancellation) {
         CompletableFuture<Message> result = new CompletableFuture<>();
-        context.loop().execute(() -> writer.finish(Callback.of(body -> {
+        storage.loop().execute(() -> writer.finish(Callback.of(body -> {
             result.complete(message.withBody(body, writer.prefix()));
         }, error -> result.completeExceptionally(new OperationRejectedException(error)))));
         return result.thenCompose(
@@ -69,6 +69,6 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
 
     @Override
     public void close() {
-        context.loop().execute(writer::abort);
+        storage.loop().execute(writer::abort);
     }
 }

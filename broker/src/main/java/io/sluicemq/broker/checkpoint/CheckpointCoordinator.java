@@ -130,7 +130,7 @@ public final class CheckpointCoordinator {
         // The large checkpoints of many queues must not be written continuously.
         long entries = Math.clamp(Math.max(fitting, lastBytes / Long.BYTES), MIN_CHANGED_ENTRIES, MAX_CHANGED_ENTRIES);
         for (LoopContext context : contexts) {
-            home.send(context.loop(), () -> context.journal().watchIndexChanges(entries,
+            home.send(context.loop(), () -> context.storage().journal().watchIndexChanges(entries,
                     () -> home.execute(() -> checkpointNow(() -> {}))));
         }
     }
@@ -143,7 +143,7 @@ public final class CheckpointCoordinator {
     private void scheduleAt(long at) {
         for (LoopContext context : contexts) {
             // Use a separate task: the callback fires during a publish, before its queues have the message.
-            home.send(context.loop(), () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
+            home.send(context.loop(), () -> context.storage().journal().watchEnd(at, () -> home.execute(this::due)));
         }
     }
 
@@ -199,7 +199,7 @@ public final class CheckpointCoordinator {
         long freed = journal.bytesAwaitingCheckpoint();
         long threshold = isFull() ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
         // Deleting a segment needs two checkpoints at different positions.
-        if (freed >= threshold && (journal.end() != last || contexts[0].journal().appendPadding())) {
+        if (freed >= threshold && (journal.end() != last || contexts[0].storage().journal().appendPadding())) {
             begin();
         }
     }
@@ -221,7 +221,7 @@ public final class CheckpointCoordinator {
     public CompletableFuture<Void> checkpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         home.execute(() -> {
-            contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
+            contexts[0].storage().journal().appendPadding(); // the last checkpoint may be at the end of the journal
             checkpointNow(() -> {
                 if (lastFailed || journal.state().isFinal()) {
                     done.completeExceptionally(new IllegalStateException("cannot write a checkpoint"));
@@ -243,7 +243,7 @@ public final class CheckpointCoordinator {
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
-            home.send(from.loop(), () -> from.afterSlicedTasks(() -> {
+            home.send(from.loop(), () -> from.tasks().afterSlicedTasks(() -> {
                 for (LoopContext to : contexts) {
                     from.loop().send(to.loop(), () -> onBarrier(to));
                 }
@@ -253,7 +253,7 @@ public final class CheckpointCoordinator {
 
     private void limitFanOut(@Nullable ConcurrentCounter entries) {
         for (LoopContext context : contexts) {
-            context.loop().execute(() -> context.journal().limitFanOut(entries));
+            context.loop().execute(() -> context.storage().journal().limitFanOut(entries));
         }
     }
 
@@ -270,7 +270,7 @@ public final class CheckpointCoordinator {
 
     private void collect() {
         compaction.encode(home, this::append);
-        CheckpointChunks.duplicateIds(contexts[0].duplicateIds().durableIds(), this::append);
+        CheckpointChunks.duplicateIds(contexts[0].storage().duplicateIds().durableIds(), this::append);
         collectBodies(journal.chunks().snapshot());
     }
 
@@ -328,7 +328,7 @@ public final class CheckpointCoordinator {
         QueueCollector(LoopContext context, int index) {
             this.context = context;
             this.index = index;
-            this.remaining = new ArrayDeque<>(context.queuesById().values());
+            this.remaining = new ArrayDeque<>(context.queues().all());
         }
 
         @Override

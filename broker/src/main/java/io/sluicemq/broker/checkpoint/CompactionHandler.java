@@ -115,7 +115,7 @@ public final class CompactionHandler implements CompactionListener {
             home.send(context.loop(), () -> {
                 ArrayDeque<Consumer<Runnable>> searches = new ArrayDeque<>();
                 byQueue.forEach((id, positions) -> {
-                    Queue queue = context.queuesById().get(id);
+                    Queue queue = context.queues().find(id);
                     if (queue == null) {
                         return;
                     }
@@ -146,7 +146,7 @@ public final class CompactionHandler implements CompactionListener {
     }
 
     private ChunkIndex chunkIndex() {
-        return contexts[0].journal().chunks();
+        return contexts[0].storage().journal().chunks();
     }
 
     private void onLoopDone(Runnable all) {
@@ -167,10 +167,10 @@ public final class CompactionHandler implements CompactionListener {
     private void afterBarrier(Runnable task) {
         pendingLoops = contexts.length * contexts.length;
         for (LoopContext from : contexts) {
-            home.send(from.loop(), () -> from.afterSlicedTasks(() -> {
+            home.send(from.loop(), () -> from.tasks().afterSlicedTasks(() -> {
                 for (LoopContext to : contexts) {
                     from.loop().send(to.loop(),
-                            () -> to.afterSlicedTasks(() -> to.loop().send(home, () -> onLoopDone(task))));
+                            () -> to.tasks().afterSlicedTasks(() -> to.loop().send(home, () -> onLoopDone(task))));
                 }
             }));
         }
@@ -198,9 +198,9 @@ public final class CompactionHandler implements CompactionListener {
             home.send(context.loop(), () -> {
                 ArrayDeque<Consumer<Runnable>> stored = new ArrayDeque<>();
                 for (Long id : ids) {
-                    Queue queue = context.queuesById().get(id);
+                    Queue queue = context.queues().find(id);
                     if (queue != null) {
-                        queue.persistence().move(from, to, newPositions::get, context.journal()::moved);
+                        queue.persistence().move(from, to, newPositions::get, context.storage().journal()::moved);
                         queue.persistence().storedIndexes().forEach(each -> stored.add(each::completeMove));
                     }
                 }

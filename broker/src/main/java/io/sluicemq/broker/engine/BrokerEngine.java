@@ -35,6 +35,7 @@ import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.link.InDoubtQuery;
@@ -131,13 +132,14 @@ public final class BrokerEngine implements BridgeBroker {
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
             contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds, reserve,
-                    recorder, recorder, context -> attach(context, store, stateListener));
+                    recorder, recorder, storage -> attach(storage, store, stateListener));
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
-        List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.time()).toList();
+        List<LoopTimeScheduler> times = Stream.of(contexts).map(context -> context.tasks().time()).toList();
         resources().register(Resource.EVENT_LOOP_TIME, () -> LoopTimeScheduler.usageOf(times));
-        this.diskShares = new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.disk()).toList());
+        this.diskShares =
+                new DiskShareMonitor(journal, Arrays.stream(contexts).map(each -> each.storage().disk()).toList());
         memory.resources().register(Resource.DISK, diskShares::usage);
         memory.resources().register(Resource.JOURNAL_RESERVE, reserve::usage);
         queueIds.add(1 + store.recovery().highestQueueId());
@@ -167,7 +169,7 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     private void register(VirtualHost host) {
-        contexts[0].duplicateIds().addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
+        contexts[0].storage().duplicateIds().addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
                 host.share(Resource.DUPLICATE_IDS), host.share(Resource.PRODUCER_SEQUENCES));
         hosts.put(host.name(), host);
     }
@@ -228,7 +230,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     private CompletableFuture<Void> delete(VirtualHost host) {
         String name = host.name();
-        return VirtualHostDeletion.run(host, List.of(contexts),
+        return VirtualHostDeletion.run(host,
                 () -> accessChanged().thenCompose(_ -> HostPlacement.of(host).beginDeletion()))
                 .thenCompose(_ -> removeDuplicateIds(name))
                 .thenCompose(_ -> HostPlacement.of(host).endDeletion())
@@ -243,7 +245,7 @@ public final class BrokerEngine implements BridgeBroker {
         return new HostMoves(new HostMoves.Engine() {
             @Override
             public HostImport newImport(HostImport.Installer installer) {
-                return new HostImport(contexts[0], journal, queueIds,
+                return new HostImport(contexts[0].storage(), contexts[0].memory(), journal, queueIds,
                         Features.newReplayer(settings().addressSettings()), worker, installer);
             }
 
@@ -284,7 +286,7 @@ public final class BrokerEngine implements BridgeBroker {
             }
             register(host);
             applyQuotas(host);
-            duplicateIds.forEach(contexts[0].duplicateIds()::restore);
+            duplicateIds.forEach(contexts[0].storage().duplicateIds()::restore);
         }).thenCompose(_ -> HostPlacement.of(host).update(partial -> partial)).thenCompose(_ -> {
             host.start(queues);
             host.xa().restore(state, queues);
@@ -297,8 +299,8 @@ public final class BrokerEngine implements BridgeBroker {
     private CompletableFuture<Void> removeDuplicateIds(String virtualHost) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         homeLoop().execute(() -> {
-            if (contexts[0].duplicateIds().removeVirtualHost(virtualHost)) {
-                contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
+            if (contexts[0].storage().duplicateIds().removeVirtualHost(virtualHost)) {
+                contexts[0].storage().journal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
             } else {
                 done.complete(null);
@@ -323,34 +325,34 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     private BrokerJournal attach(
-            LoopContext context, RecoveredBrokerState store, Consumer<JournalState> stateListener) {
-        return new BrokerJournal(store.journal(), context.loop(), new BrokerJournal.Listener() {
+            LoopStorage storage, RecoveredBrokerState store, Consumer<JournalState> stateListener) {
+        return new BrokerJournal(store.journal(), storage.loop(), new BrokerJournal.Listener() {
             @Override
             public void onCapacity() {
-                context.onJournalCapacity();
+                storage.onJournalCapacity();
             }
 
             @Override
             public void onStateChanged(JournalState state) {
-                context.onJournalState(state);
-                if (context == contexts[0]) {
+                storage.onJournalState(state);
+                if (storage.loop().index() == 0) {
                     checkpoints.segmentEmptied(); // segments may have been emptied earlier
-                    context.reserve().update();
+                    storage.reserve().update();
                     stateListener.accept(state);
                 }
             }
 
             @Override
             public void onSegmentEmptied() {
-                context.loop().send(contexts[0].loop(), checkpoints::segmentEmptied);
+                storage.loop().send(contexts[0].loop(), checkpoints::segmentEmptied);
             }
 
             @Override
             public void onSpaceChanged() {
-                if (context != contexts[0]) {
+                if (storage.loop().index() != 0) {
                     return;
                 }
-                context.reserve().update();
+                storage.reserve().update();
                 diskShares.onSpaceChanged();
                 if (journal.isShortOfSpace()) {
                     checkpoints.segmentEmptied();
@@ -370,8 +372,8 @@ public final class BrokerEngine implements BridgeBroker {
         hosts.forEach(
                 (name, host) -> queues.put(host, host.persistence().restore(store.recovery().of(name), accounts)));
         queues.forEach((host, restored) -> host.extensions().forEach(each -> each.restore(store.recovery(), restored)));
-        store.recovery().duplicateIds().forEach(contexts[0].duplicateIds()::restore);
-        contexts[0].bodies().trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
+        store.recovery().duplicateIds().forEach(contexts[0].storage().duplicateIds()::restore);
+        contexts[0].storage().bodies().trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
@@ -614,7 +616,7 @@ public final class BrokerEngine implements BridgeBroker {
         }
         LoopContext context = contexts[next];
         Loop home = contexts[0].loop();
-        home.send(context.loop(), () -> context.journalBackpressure().afterWaitingWrites(
+        home.send(context.loop(), () -> context.storage().journalBackpressure().afterWaitingWrites(
                 () -> context.loop().send(home, () -> afterWaitingWrites(next + 1, task))));
     }
 

@@ -118,7 +118,7 @@ public final class JournalBackpressure {
         }
     }
 
-    /** Removes a waiting write. {@link LoopContext#onJournalCapacity} must follow, for the writes behind it. */
+    /** Removes a waiting write. {@link LoopStorage#onJournalCapacity} must follow, for the writes behind it. */
     public void cancel(Runnable write) {
         waiting.stream().filter(each -> each.write == write).forEach(this::onRemoved);
         waiting.removeIf(each -> each.write == write);

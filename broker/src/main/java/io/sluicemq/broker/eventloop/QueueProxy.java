@@ -55,9 +55,9 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
      * @param reserved whether capacity is reserved in the queue's account
      */
     public void enqueue(
-            LoopContext here, Message message, long position, int portion, boolean reserved,
+            LoopStorage here, Message message, long position, int portion, boolean reserved,
             @Nullable Completion completion, @Nullable Producer producer) {
-        if (here == home) {
+        if (here == home.storage()) {
             enqueueLocally(message, position, portion, reserved, completion, producer);
         } else {
             here.crossLoop().onSent(home.loop(), message.memoryBytes());
@@ -114,7 +114,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     /** Like {@link #enqueue}, for a message for which the queue has {@linkplain Queue#promise promised} capacity. */
-    public void enqueuePromised(LoopContext here, Message message, long position, int portion, boolean reserved) {
+    public void enqueuePromised(LoopStorage here, Message message, long position, int portion, boolean reserved) {
         long own = positionOf(message, position);
         run(here.loop(), () -> {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, portion)), reserved);
@@ -136,7 +136,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             ConnectionIdentity client) {
         QueueConsumer consumer = new QueueConsumer(spec, target, clientLoop, client);
         if (queue.journal().isReplicated()) {
-            consumer.holdDeliveries(home.loop(), home::whenDurable);
+            consumer.holdDeliveries(home.loop(), home.storage()::whenDurable);
         }
         return consumer;
     }
@@ -155,8 +155,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     private void register() {
         home.queues().add(queue);
-        home.disk().add(queue);
-        home.queuesById().put(queue.id(), queue);
+        home.storage().disk().add(queue);
     }
 
     /** Durably pauses or resumes deliveries on an operator's request. Call on the queue's loop. */
@@ -167,7 +166,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             return;
         }
         if (queue.isJournaled() && paused != queue.consumers().isPausedByOperator()) {
-            home.journal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
+            home.storage().journal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
         }
         queue.consumers().pauseDeliveries(paused);
         whenDurable(() -> response.done(home.loop(), null));
@@ -176,7 +175,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
     public void whenDurable(Runnable task) {
         if (queue.isJournaled()) {
-            home.whenDurable(task);
+            home.storage().whenDurable(task);
         } else {
             task.run();
         }
@@ -184,7 +183,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** Like {@link #whenDurable}, after a purge or deletion, whose messages may be removed in slices. */
     public void whenDiscarded(Runnable task) {
-        queue.journal().afterDiscards(() -> home.afterSlicedTasks(() -> whenDurable(task)));
+        queue.journal().afterDiscards(() -> home.tasks().afterSlicedTasks(() -> whenDurable(task)));
     }
 
     /** Runs {@code task} on the queue's loop. */
@@ -205,13 +204,13 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     private record EnqueueTask(
-            QueueProxy target, LoopContext source, Message message, long position, int portion, boolean reserved,
+            QueueProxy target, LoopStorage source, Message message, long position, int portion, boolean reserved,
             @Nullable Completion completion, @Nullable Producer producer)
             implements Runnable {
 
         @Override
         public void run() {
-            target.home.crossLoop().onReceived(source.crossLoop(), message.memoryBytes());
+            target.home.storage().crossLoop().onReceived(source.crossLoop(), message.memoryBytes());
             target.enqueueLocally(message, position, portion, reserved, completion, producer);
         }
     }

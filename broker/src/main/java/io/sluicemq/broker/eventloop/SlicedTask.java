@@ -32,12 +32,12 @@ public final class SlicedTask {
         void run(int from, int to);
     }
 
-    private final LoopContext here;
+    private final LoopTasks tasks;
     private final ArrayDeque<Step> steps = new ArrayDeque<>(0);
     private boolean running;
 
-    public SlicedTask(LoopContext here) {
-        this.here = here;
+    public SlicedTask(LoopTasks tasks) {
+        this.tasks = tasks;
     }
 
     /** Returns a step that covers {@code size} items in consecutive ranges. */
@@ -112,10 +112,10 @@ public final class SlicedTask {
         } finally {
             running = !steps.isEmpty();
             if (running) {
-                here.slicedTasks().add(this);
-                here.afterAllLoops(() -> here.loop().execute(this::runSlice));
+                tasks.onYielded(this);
+                tasks.afterAllLoops(() -> tasks.loop().execute(this::runSlice));
             } else {
-                here.slicedTasks().remove(this);
+                tasks.onFinished(this);
             }
         }
     }

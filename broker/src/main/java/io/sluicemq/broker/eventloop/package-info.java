@@ -1,5 +1,5 @@
 /**
- * The services of one event loop ({@code LoopContext}) and communication between loops: queue proxies, callbacks,
+ * The services of one event loop and communication between loops: queue proxies, callbacks,
  * batched queries, and backpressure when another loop or the journal is behind.
  */
 @NullMarked

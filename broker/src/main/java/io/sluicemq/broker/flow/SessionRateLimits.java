@@ -6,7 +6,6 @@ import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.AddressRateLimits;
@@ -31,10 +30,10 @@ public final class SessionRateLimits {
     private final AddressRateLimits addresses;
 
     public SessionRateLimits(
-            LoopContext context, RoutingView host, AddressRateLimits addresses, PublishRateLimit ofHost,
+            Loop loop, LoopCounters counters, RoutingView host, AddressRateLimits addresses, PublishRateLimit ofHost,
             SessionSpec spec) {
-        this.loop = context.loop();
-        this.counters = context.counters();
+        this.loop = loop;
+        this.counters = counters;
         this.host = host;
         this.addresses = addresses;
         this.ofHost = ofHost;

@@ -8,7 +8,7 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.TopologyBudget.Named;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -33,12 +33,12 @@ public final class AddressWriter {
     private static final int ADDRESS_BYTES = 320;
 
     private final VirtualHost host;
-    private final LoopContext home;
+    private final LoopStorage storage;
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
 
-    AddressWriter(VirtualHost host, LoopContext home, SnapshotRef<RoutingTable<QueueProxy>> published) {
+    AddressWriter(VirtualHost host, LoopStorage storage, SnapshotRef<RoutingTable<QueueProxy>> published) {
         this.host = host;
-        this.home = home;
+        this.storage = storage;
         this.published = published;
     }
 
@@ -73,28 +73,28 @@ public final class AddressWriter {
         Set<RoutingType> before = declaredTypes(name, published.get());
         Set<RoutingType> types = typesAfter(spec, published.get());
         if (check(spec, host.name()) instanceof BrokerError invalid) {
-            response.failed(home.loop(), invalid);
+            response.failed(storage.loop(), invalid);
         } else if (types.equals(before)) {
-            home.whenDurable(() -> response.done(home.loop(), null));
+            storage.whenDurable(() -> response.done(storage.loop(), null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
-            response.failed(home.loop(), TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
+            response.failed(storage.loop(), TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
         } else if (host.topology().chargeReserve(session, () -> recordOf(name, types).encode(), response)
                 && (!before.isEmpty()
                         || host.topology().charge(session, definition(name), bytesOf(name), name, response))) {
             publish(name, types);
-            home.whenDurable(() -> response.done(home.loop(), null));
+            storage.whenDurable(() -> response.done(storage.loop(), null));
         }
     }
 
     public void delete(String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().address(name) instanceof Address<QueueProxy> address) {
             if (address.hasQueues()) {
-                response.failed(home.loop(), new BrokerError.InUse(Kind.ADDRESS, name, host.name()));
+                response.failed(storage.loop(), new BrokerError.InUse(Kind.ADDRESS, name, host.name()));
                 return;
             }
             remove(address);
         }
-        home.whenDurable(() -> response.done(home.loop(), null));
+        storage.whenDurable(() -> response.done(storage.loop(), null));
     }
 
     /** Removes the address's declaration, if it has one. */
@@ -106,7 +106,7 @@ public final class AddressWriter {
     }
 
     private void publish(String name, Set<RoutingType> types) {
-        home.journal().append(recordOf(name, types));
+        storage.journal().append(recordOf(name, types));
         RoutingTable<QueueProxy> before = published.get();
         published.publish(before.withAddress(name, types));
         host.routesChanged();

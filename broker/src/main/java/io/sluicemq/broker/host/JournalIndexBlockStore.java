@@ -7,15 +7,17 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
 import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
@@ -44,35 +46,40 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     private static final int MAX_UNSYNCED_REMOVALS = 32_768;
 
     private final Queue queue;
-    private final LoopContext context;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final LoopQueueHost queueHost;
     private final LogRateLimiter failures;
     private final ArrayDeque<Discard> discards = new ArrayDeque<>(0);
 
-    JournalIndexBlockStore(Queue queue, LoopContext context, LoopQueueHost queueHost, LogRateLimiter failures) {
+    JournalIndexBlockStore(Queue queue, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
+            LoopQueueHost queueHost, LogRateLimiter failures) {
         this.queue = queue;
-        this.context = context;
+        this.storage = storage;
+        this.memory = memory;
+        this.counters = counters;
         this.queueHost = queueHost;
         this.failures = failures;
     }
 
     @Override
     public Loop loop() {
-        return context.loop();
+        return storage.loop();
     }
 
     @Override
     public int leafEntries() {
-        long shareBytes = context.memory().maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
+        long shareBytes = memory.maxResidentBytes() / Math.max(1, queue.gauges().pagedLevels());
         long entries = Math.min(shareBytes / SHARE_BYTES_PER_LEAF_ENTRY,
-                context.journal().segmentBytes() / SEGMENT_BYTES_PER_LEAF_ENTRY);
+                storage.journal().segmentBytes() / SEGMENT_BYTES_PER_LEAF_ENTRY);
         return Integer.highestOneBit(Math.clamp(entries, MIN_LEAF_ENTRIES, BlockContents.MAX_ENTRIES));
     }
 
     @Override
     public int maxScheduledEntries() {
-        long entries = Math.min(context.memory().maxResidentBytes() / ScheduledMessage.HEAP_BYTES,
-                context.journal().segmentBytes() / SEGMENT_BYTES_PER_SCHEDULED_ENTRY);
+        long entries = Math.min(memory.maxResidentBytes() / ScheduledMessage.HEAP_BYTES,
+                storage.journal().segmentBytes() / SEGMENT_BYTES_PER_SCHEDULED_ENTRY);
         return (int) Math.max(entries, 2 * MIN_LEAF_ENTRIES);
     }
 
@@ -81,12 +88,12 @@ final class JournalIndexBlockStore implements IndexBlockStore {
         ByteBuffer record = contents.toRecord(queue.id(), firstSequence);
         int bytes = record.remaining();
         // Consumers load blocks on a full disk too, so the reserve is better spent than the heap.
-        long position = context.journal().appendIndexBlock(record, context.memory().isLow());
+        long position = storage.journal().appendIndexBlock(record, memory.isLow());
         if (position == BrokerJournal.NONE) {
             return null;
         }
-        context.counters().increment(Counter.INDEX_BLOCKS);
-        context.counters().increment(Counter.INDEX_BLOCK_WRITES);
+        counters.increment(Counter.INDEX_BLOCKS);
+        counters.increment(Counter.INDEX_BLOCK_WRITES);
         IndexBlock block = contents.summarize(position, bytes, firstSequence, lastSequence);
         countChange(block);
         return block;
@@ -99,7 +106,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
 
     @Override
     public void read(IndexBlock block, Consumer<BlockContents> onRead, Consumer<IOException> onFailed) {
-        context.journal().read(new long[] {block.position()}, 1, new JournalReadCallback() {
+        storage.journal().read(new long[] {block.position()}, 1, new JournalReadCallback() {
             private @Nullable BlockContents contents;
             private @Nullable IOException malformed;
 
@@ -108,20 +115,20 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 try {
                     contents = BlockContents.ofRecord(block, payload);
                 } catch (MalformedRecordException e) {
-                    malformed = context.journal().corruptionAt(position, String.valueOf(e.getMessage()));
+                    malformed = storage.journal().corruptionAt(position, String.valueOf(e.getMessage()));
                 }
             }
 
             @Override
             public void onComplete(int records, @Nullable IOException failure) {
                 if (contents != null) {
-                    context.counters().increment(Counter.INDEX_BLOCK_READS);
+                    counters.increment(Counter.INDEX_BLOCK_READS);
                     onRead.accept(contents);
                     return;
                 }
                 IOException cause = requireNonNull(failure == null ? malformed : failure);
-                if (context.journal().contains(block.position())) { // otherwise the block was released meanwhile
-                    LogEvent.INDEX_UNREADABLE.log(LOG, failures, context.loop().nanoTime(),
+                if (storage.journal().contains(block.position())) { // otherwise the block was released meanwhile
+                    LogEvent.INDEX_UNREADABLE.log(LOG, failures, storage.loop().nanoTime(),
                             "Failed to read an index block of {}, which lists {} messages. Cause: {}", queue,
                             block.totals().entries(), cause.toString());
                 }
@@ -133,20 +140,20 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     @Override
     public void onUnlinked(IndexBlock block) {
         if (block.hasDurable()) {
-            context.journal().keepForCheckpoints(block.position());
+            storage.journal().keepForCheckpoints(block.position());
         }
     }
 
     @Override
     public void release(IndexBlock block) {
-        context.counters().decrement(Counter.INDEX_BLOCKS);
-        context.journal().releasePaged(block.position(), block.payloadBytes());
+        counters.decrement(Counter.INDEX_BLOCKS);
+        storage.journal().releasePaged(block.position(), block.payloadBytes());
         countChange(block);
     }
 
     private void countChange(IndexBlock block) {
         if (!block.isDirectory()) {
-            context.journal().onIndexChanged(block.durable().entries());
+            storage.journal().onIndexChanged(block.durable().entries());
         }
     }
 
@@ -193,7 +200,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 waiting.forEach(Runnable::run);
             } else if (recoverable && unsynced >= MAX_UNSYNCED_REMOVALS) { // a deletion must not wait for a full disk
                 unsynced = 0;
-                context.whenDurable(this::next);
+                storage.whenDurable(this::next);
             } else {
                 read(remaining.element(), this::onRead, this::onFailed);
             }
@@ -208,7 +215,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
                 onUnlinked(block);
                 release(block);
             } else {
-                context.counters().decrement(Counter.INDEX_BLOCKS);
+                counters.decrement(Counter.INDEX_BLOCKS);
                 queue.journal().releaseRecord(block.position(), block.payloadBytes(), null);
             }
             next();
@@ -217,10 +224,10 @@ final class JournalIndexBlockStore implements IndexBlockStore {
         /** The records that a corrupt block lists are unknown, so they stay on disk until the next start. */
         private void onFailed(IOException failure) {
             if (failure instanceof CorruptJournalException) {
-                context.journal().requestCheckpoint();
+                storage.journal().requestCheckpoint();
                 onRead(new BlockContents(List.of(), List.of()));
             } else {
-                context.loop().schedule(RETRY_NANOS, this::next);
+                storage.loop().schedule(RETRY_NANOS, this::next);
             }
         }
     }

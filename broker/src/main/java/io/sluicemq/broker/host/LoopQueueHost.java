@@ -7,6 +7,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
@@ -49,13 +50,18 @@ public final class LoopQueueHost implements QueueHost {
         this.services = new QueueServices(
                 context.loop(), context.memory(), context.counters(), context.metrics().traffic(),
                 context.metrics()::limitExceeded,
-                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching(),
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.tasks().matching(),
                 host.share(Resource.TOPOLOGY_MEMORY),
                 host.share(Resource.UNACKNOWLEDGED_MEMORY), host.share(Resource.SEARCH_INDEX_MEMORY),
                 context.metrics().events(), host.topicConsumers(),
                 () -> host.freeze().isFrozen() && !host.isDeleted());
         this.deadLetters =
-                new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues()::createOnDemand);
+                new DeadLetterPublisher(host, context.tasks(), context.storage(), context.queues(), context.memory(),
+                        context.metrics(), host::addRouteWatchers, host.deadLetterQueues()::createOnDemand);
+    }
+
+    LoopQueues queues() {
+        return context.queues();
     }
 
     void findObserver() {
@@ -75,14 +81,14 @@ public final class LoopQueueHost implements QueueHost {
 
     /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
     public void open() {
-        context.journalBackpressure().addCapacityListener(capacityListener);
+        context.storage().journalBackpressure().addCapacityListener(capacityListener);
     }
 
     /** Unregisters a deleted host once none of its work waits for the journal. */
     void close() {
         observer.flush();
         if (awaitingJournal.isEmpty() && !deadLetters.awaitsJournal()) {
-            context.journalBackpressure().removeCapacityListener(capacityListener);
+            context.storage().journalBackpressure().removeCapacityListener(capacityListener);
         } else {
             awaitingJournal.add(this::close);
         }
@@ -104,7 +110,7 @@ public final class LoopQueueHost implements QueueHost {
     }
 
     Message decode(ByteBuffer record) throws MalformedRecordException {
-        return MessageRecord.decode(record, host.config()::format, context.journal().chunks()::find);
+        return MessageRecord.decode(record, host.config()::format, context.storage().journal().chunks()::find);
     }
 
     public AdmissionController admission() {
@@ -132,24 +138,21 @@ public final class LoopQueueHost implements QueueHost {
     public void onRemoved(Queue queue) {
         context.counters().add(Counter.QUEUES, queue.kind().visibility() == QueueKind.Visibility.HIDDEN ? 0 : -1);
         context.queues().remove(queue);
-        context.disk().remove(queue);
+        context.storage().disk().remove(queue);
         context.memory().holders().onRemoved(queue);
-        context.periodicTasks().cancel(queue);
+        context.tasks().periodicTasks().cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
-            queue.persistence().recordDeadLetters(context.journal()::append);
-            context.journal().append(queue.persistence().tombstone());
-        } else if (queue.journal().tryDeleteFromFullJournal()) {
-            context.queuesById().remove(queue.id());
-        } else {
+            queue.persistence().recordDeadLetters(context.storage().journal()::append);
+            context.storage().journal().append(queue.persistence().tombstone());
+        } else if (queue.journal().tryDeleteFromFullJournal()) {} else {
             deleteFromJournal(queue);
         }
         context.loop().send(host.home().loop(), () -> host.topology().queueRemoved(queue));
     }
 
     void deleteFromJournal(Queue queue) {
-        context.queuesById().remove(queue.id());
         if (queue.isJournaled()) {
-            context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
+            context.storage().journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
     }
 
@@ -184,6 +187,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public QueueJournal journalFor(Queue queue) {
-        return new QueueJournalAdapter(queue, context, this);
+        return new QueueJournalAdapter(queue, context.tasks(), context.storage(), context.memory(), context.counters(),
+                this);
     }
 }

@@ -10,7 +10,9 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.FanOutState;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueues;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -18,6 +20,7 @@ import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.index.BlockContents;
@@ -25,6 +28,7 @@ import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.StoredIndex;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalReadCallback;
@@ -45,44 +49,53 @@ final class QueueJournalAdapter implements QueueJournal {
     private static final Logger LOG = LoggerFactory.getLogger(QueueJournalAdapter.class);
 
     private final Queue queue;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopQueues queues;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final LoopQueueHost queueHost;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
 
     private boolean deletedFromFullJournal;
     private @Nullable JournalIndexBlockStore indexBlocks;
 
-    QueueJournalAdapter(Queue queue, LoopContext context, LoopQueueHost queueHost) {
+    QueueJournalAdapter(Queue queue, LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory,
+            LoopCounters counters, LoopQueueHost queueHost) {
         this.queue = queue;
-        this.context = context;
+        this.tasks = tasks;
+        this.queues = queueHost.queues();
+        this.storage = storage;
+        this.memory = memory;
+        this.counters = counters;
         this.queueHost = queueHost;
     }
 
     @Override
     public void recordRemoval(long position, int portion, @Nullable Completion completion) {
-        context.journal().removed(queue.id(), position, portion, completion);
+        storage.journal().removed(queue.id(), position, portion, completion);
         if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
             queueHost.deleteFromJournal(queue);
         }
     }
 
     private boolean hasTombstone() {
-        return queue.isRemoved() && context.queuesById().containsKey(queue.id());
+        return queue.isRemoved() && queues.find(queue.id()) != null;
     }
 
     @Override
     public void releaseRecord(long position, int portion, @Nullable Completion completion) {
         if (deletedFromFullJournal && completion == null) {
-            context.journal().releaseDeleted(position, portion);
+            storage.journal().releaseDeleted(position, portion);
         } else {
-            context.journal().releaseWhenDurable(position, portion, completion);
+            storage.journal().releaseWhenDurable(position, portion, completion);
         }
     }
 
     @Override
     public boolean tryDeleteFromFullJournal() {
         deletedFromFullJournal = queue.isJournaled() && queue.account().usedMessages() > 0
-                && context.journal().tryAppendDeletion(queue.id());
+                && storage.journal().tryAppendDeletion(queue.id());
         return deletedFromFullJournal;
     }
 
@@ -114,50 +127,50 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public JournalIndexBlockStore indexBlocks() {
         if (indexBlocks == null) {
-            indexBlocks = new JournalIndexBlockStore(queue, context, queueHost, failures);
+            indexBlocks = new JournalIndexBlockStore(queue, storage, memory, counters, queueHost, failures);
         }
         return indexBlocks;
     }
 
     @Override
     public void discardInSlices(BooleanSupplier removeOne) {
-        new SlicedTask(context).repeat(removeOne).start();
+        new SlicedTask(tasks).repeat(removeOne).start();
     }
 
     @Override
     public void recordDelivered() {
-        context.journal().beforeFlush(() -> {
+        storage.journal().beforeFlush(() -> {
             long upTo = queue.persistence().takeDeliveredUpTo();
             if (!queue.isRemoved()) {
-                context.journal().delivered(queue.id(), upTo);
+                storage.journal().delivered(queue.id(), upTo);
             }
         });
     }
 
     @Override
     public void recordTransfers(BridgeRecord.Transfers transfers) {
-        context.journal().append(transfers);
+        storage.journal().append(transfers);
     }
 
     @Override
     public void recordXa(XaRecord record) {
-        context.journal().append(record);
+        storage.journal().append(record);
     }
 
     @Override
     public void recordOffsets(List<IndexEntry> entries) {
         ByteBuffer record = new BlockContents(List.of(), entries).toRecord(queue.id(), 0);
         // The record may have to wait, and its buffer has the size of the worst case.
-        context.journal().appendStreamOffsets(ByteBuffer.allocate(record.remaining()).put(record).flip());
+        storage.journal().appendStreamOffsets(ByteBuffer.allocate(record.remaining()).put(record).flip());
     }
 
     @Override
     public long writeDurable(Message message) {
         Message copy = message.withBodyOf(message).forQueue(queue.id()); // other loops may read the original
         copy.makeDurable();
-        long position = queue.disk().isLimited() || !context.journal().fits(copy, 1)
+        long position = queue.disk().isLimited() || !storage.journal().fits(copy, 1)
                 ? BrokerJournal.NONE
-                : context.journal().append(copy, new long[] {queue.id()});
+                : storage.journal().append(copy, new long[] {queue.id()});
         if (position >= 0) {
             onStored(true, message.sizeBytes(), lastRecordBytes());
         }
@@ -166,22 +179,22 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public boolean isReplicated() {
-        return queue.isJournaled() && context.journal().isReplicated();
+        return queue.isJournaled() && storage.journal().isReplicated();
     }
 
     @Override
     public void whenDurable(Runnable task) {
-        context.whenDurable(task);
+        storage.whenDurable(task);
     }
 
     @Override
     public void whenSynced(Runnable task) {
-        context.journal().whenSynced(task);
+        storage.journal().whenSynced(task);
     }
 
     @Override
     public void recordFailedDelivery(long position, int count) {
-        context.journal().failed(queue.id(), position, count);
+        storage.journal().failed(queue.id(), position, count);
     }
 
     @Override
@@ -200,8 +213,8 @@ final class QueueJournalAdapter implements QueueJournal {
             return JOURNAL_FULL;
         }
         long position = message.holders() instanceof FanOutState shared
-                ? shared.pageOut(message, queue.id(), retries, context.journal())
-                : context.journal().pageOut(message, queue.id(), retries);
+                ? shared.pageOut(message, queue.id(), retries, storage.journal())
+                : storage.journal().pageOut(message, queue.id(), retries);
         if (position < 0) {
             return position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
         }
@@ -212,28 +225,28 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public void onStored(boolean persistent, long sizeBytes, long portionBytes) {
         if (queue.disk().onStored(persistent, sizeBytes, portionBytes)) {
-            context.disk().track(queue);
+            storage.disk().track(queue);
         }
     }
 
     @Override
     public void requestDiskSample() {
-        context.disk().onUsageChanged();
+        storage.disk().onUsageChanged();
     }
 
     @Override
     public int lastRecordBytes() {
-        return context.journal().lastPortion();
+        return storage.journal().lastPortion();
     }
 
     @Override
     public void releaseTransient(long position, int portion) {
-        context.journal().releasePaged(position, portion);
+        storage.journal().releasePaged(position, portion);
     }
 
     @Override
     public void requestPageOut() {
-        context.memory().pageOuts().add(queue);
+        memory.pageOuts().add(queue);
     }
 
     @Override
@@ -246,9 +259,9 @@ final class QueueJournalAdapter implements QueueJournal {
         long bytes = withoutChunks(positions, count, sizeBytes);
         boolean large = bytes / count >= OutputHold.MIN_BYTES;
         Runnable reserve =
-                () -> context.memory().reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
+                () -> memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
         if (large) {
-            context.memory().budget().unsent().admitRead(context.loop(), bytes, reserve);
+            memory.budget().unsent().admitRead(storage.loop(), bytes, reserve);
         } else {
             reserve.run();
         }
@@ -258,7 +271,7 @@ final class QueueJournalAdapter implements QueueJournal {
     private long withoutChunks(long[] positions, int count, long sizeBytes) {
         long bytes = sizeBytes;
         for (int i = 0; i < count && sizeBytes / count >= OutputHold.MIN_BYTES; i++) {
-            if (context.journal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
+            if (storage.journal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
                 bytes -= sequence.length();
             }
         }
@@ -277,19 +290,19 @@ final class QueueJournalAdapter implements QueueJournal {
     @Override
     public boolean quarantine(IOException failure) {
         if (!(failure instanceof CorruptJournalException corrupt)) {
-            LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, context.loop().nanoTime(),
+            LogEvent.MESSAGES_UNREADABLE.log(LOG, failures, storage.loop().nanoTime(),
                     "Failed to read paged messages of {} from the journal; retrying in 5 s. Cause: {}", queue,
                     failure.toString());
             return false;
         }
-        context.counters().increment(Counter.QUARANTINED);
+        counters.increment(Counter.QUARANTINED);
         LogEvent.MESSAGE_QUARANTINED.log(LOG, "Quarantined a corrupt message of {}: {} at offset {}", queue,
                 corrupt.file(), corrupt.offset());
         return true;
     }
 
     private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
-        context.journal().read(positions, count, new JournalReadCallback() {
+        storage.journal().read(positions, count, new JournalReadCallback() {
             private @Nullable IOException decodeError;
             private int decoded;
 
@@ -303,8 +316,8 @@ final class QueueJournalAdapter implements QueueJournal {
                 if (decodeError != null) {
                     return;
                 }
-                context.counters().increment(Counter.PAGED_IN);
-                context.counters().add(Counter.PAGED_IN_BYTES, payload.remaining());
+                counters.increment(Counter.PAGED_IN);
+                counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
                 try {
                     Message message = queueHost.decode(MessageRecord.afterOmission(payload)).forQueue(queue.id());
                     decodeError = corruption(message);
@@ -319,10 +332,10 @@ final class QueueJournalAdapter implements QueueJournal {
 
             @Override
             public void onComplete(int records, @Nullable IOException failure) {
-                context.memory().reads().release(bytes);
+                memory.reads().release(bytes);
                 batch.onComplete(decoded, decodeError == null ? failure : decodeError);
                 if (large) {
-                    context.memory().budget().unsent().onReadCompleted(bytes);
+                    memory.budget().unsent().onReadCompleted(bytes);
                 }
             }
         });
@@ -336,9 +349,9 @@ final class QueueJournalAdapter implements QueueJournal {
         if (position < 0) {
             Message message = requireNonNull(messages.firstMessage());
             if (message.charge() != null) {
-                message.charge().onRemoved(context.loop());
+                message.charge().onRemoved(storage.loop());
             }
-            context.memory().release(message);
+            memory.release(message);
         } else {
             discardRecord(messages.firstLocation(), messages.firstPortion(), queueDeleted);
         }

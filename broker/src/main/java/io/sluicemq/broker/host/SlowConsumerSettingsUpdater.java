@@ -125,9 +125,9 @@ final class SlowConsumerSettingsUpdater {
         }
         queue.slowConsumerSettings(next.rule, next.kind);
         if (next.rule == null) {
-            proxy.home().periodicTasks().cancel(queue);
+            proxy.home().tasks().periodicTasks().cancel(queue);
         } else {
-            proxy.home().periodicTasks().schedule(next.rule.periodNanos(), queue, queue::checkSlowConsumers);
+            proxy.home().tasks().periodicTasks().schedule(next.rule.periodNanos(), queue, queue::checkSlowConsumers);
         }
     }
 

@@ -7,9 +7,10 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import java.util.HashMap;
@@ -84,25 +85,26 @@ public final class StreamMarkRegistry implements HostExtension {
             Predicate<String> revoked,
             Receiver receiver,
             CrossLoopCallback<SnapshotRef<BridgeRecord.Mark>> response) {
-        LoopContext home = host.home();
+        LoopStorage storage = host.home().storage();
+        LoopMetrics metrics = host.home().metrics();
         if (host.isDeleted()) {
-            response.failed(home.loop(), host.notFound());
+            response.failed(storage.loop(), host.notFound());
             return;
         }
         if (!streams.containsKey(name)) {
 
             if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
-                home.metrics().limitExceeded(
+                metrics.limitExceeded(
                         "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
                 response.failed(
-                        home.loop(),
+                        storage.loop(),
                         new BrokerError.LimitReached("bytes of link streams", user, host.name(), MAX_BYTES_PER_USER));
                 return;
             }
             BridgeRecord.Mark mark = new BridgeRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
-            if (home.reserve().tryAcquire(host.holder().user(user),
+            if (storage.reserve().tryAcquire(host.holder().user(user),
                     () -> mark.encode().length) instanceof BrokerError error) {
-                response.failed(home.loop(), error);
+                response.failed(storage.loop(), error);
                 return;
             }
             add(mark);
@@ -114,7 +116,7 @@ public final class StreamMarkRegistry implements HostExtension {
             String reason = "the link's stream belongs to another user; log in as the previous user, or remove its"
                     + " 'link: true' on the receiving broker";
             response.failed(
-                    home.loop(),
+                    storage.loop(),
                     new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
             return;
         }
@@ -122,14 +124,14 @@ public final class StreamMarkRegistry implements HostExtension {
         stream.receiver = receiver;
         Runnable respond = () -> {
             setOwner(stream, user);
-            home.whenDurable(() -> response.done(home.loop(), stream.mark));
+            storage.whenDurable(() -> response.done(storage.loop(), stream.mark));
         };
         if (previous == null) {
             respond.run();
         } else {
             // A message that the previous receiver stored after the mark was read would be sent again.
-            home.loop().send(previous.loop(),
-                    () -> previous.handOver(() -> previous.loop().send(home.loop(), respond)));
+            storage.loop().send(previous.loop(),
+                    () -> previous.handOver(() -> previous.loop().send(storage.loop(), respond)));
         }
     }
 
@@ -175,7 +177,7 @@ public final class StreamMarkRegistry implements HostExtension {
     }
 
     private void append(BridgeRecord record) {
-        host.home().journal().append(record);
+        host.home().storage().journal().append(record);
     }
 
     @Override

@@ -5,14 +5,15 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.TopologyBudget.Named;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.TopologyRecord.Bound;
 import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.broker.recovery.RecoveredVirtualHost;
@@ -30,20 +31,22 @@ import org.jspecify.annotations.Nullable;
 public final class TopologyPersistence {
 
     private final VirtualHost host;
-    private final LoopContext home;
+    private final Loop loop;
+    private final LoopCounters counters;
     private final TopologyWriter writer;
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
 
     TopologyPersistence(VirtualHost host, SnapshotRef<RoutingTable<QueueProxy>> published) {
         this.host = host;
-        this.home = host.home();
+        this.loop = host.home().loop();
+        this.counters = host.home().counters();
         this.writer = host.topology();
         this.published = published;
     }
 
     /** The records that describe the durable part of the topology, for a checkpoint. */
     public List<TopologyRecord> durableRecords() {
-        home.loop().assertCurrent();
+        loop.assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
         List<TopologyRecord> records = new ArrayList<>(writer.addresses().durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
@@ -135,10 +138,10 @@ public final class TopologyPersistence {
         }
         int exchangeCount = exchanges;
         int bindingCount = bindings;
-        home.loop().execute(() -> {
-            home.counters().add(Counter.QUEUES, restored.stream().filter(QueueProxy::isListed).count());
-            home.counters().add(Counter.EXCHANGES, exchangeCount);
-            home.counters().add(Counter.BINDINGS, bindingCount);
+        loop.execute(() -> {
+            counters.add(Counter.QUEUES, restored.stream().filter(QueueProxy::isListed).count());
+            counters.add(Counter.EXCHANGES, exchangeCount);
+            counters.add(Counter.BINDINGS, bindingCount);
             host.slowConsumerSettings().restored(published.get());
         });
         return restored;

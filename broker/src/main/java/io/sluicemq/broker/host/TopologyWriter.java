@@ -76,7 +76,7 @@ public final class TopologyWriter {
         this.contexts = contexts;
         this.published = published;
         this.budget = budget;
-        this.addresses = new AddressWriter(host, home, published);
+        this.addresses = new AddressWriter(host, home.storage(), published);
         this.nextLoop = home.loop().index();
     }
 
@@ -116,7 +116,7 @@ public final class TopologyWriter {
     public boolean chargeReserve(QueueOwner session, Supplier<byte[]> record, CrossLoopCallback<?> response) {
         Holder user = host.holder().user(session.principal().id());
         return session instanceof BrokerQueueOwner
-                || !refuse(home.reserve().tryAcquire(user, () -> record.get().length), response);
+                || !refuse(home.storage().reserve().tryAcquire(user, () -> record.get().length), response);
     }
 
     /** Fails the response if there is a refusal, and returns whether it did. */
@@ -306,7 +306,7 @@ public final class TopologyWriter {
     /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
     private <T extends @Nullable Object> void respond(boolean durable, CrossLoopCallback<T> response, T result) {
         if (durable) {
-            home.whenDurable(() -> response.done(home.loop(), result));
+            home.storage().whenDurable(() -> response.done(home.loop(), result));
         } else {
             response.done(home.loop(), result);
         }
@@ -355,7 +355,7 @@ public final class TopologyWriter {
     }
 
     private void append(TopologyRecord record) {
-        home.journal().append(record);
+        home.storage().journal().append(record);
     }
 
     // ---- queues
@@ -499,10 +499,11 @@ public final class TopologyWriter {
         if (durable) {
             record = declared(proxy);
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
-            if (!home.journal().tryAppend(record)) {
+            if (!home.storage().journal().tryAppend(record)) {
                 releaseQuotas(spec, user.id());
-                if (home.journal().state().isFinal()) {
-                    response.failed(home.loop(), new BrokerError.Unavailable(home.journal().state().reason()));
+                if (home.storage().journal().state().isFinal()) {
+                    response.failed(home.loop(),
+                            new BrokerError.Unavailable(home.storage().journal().state().reason()));
                     return;
                 }
                 host.postpone(() -> declareQueue(session, spec, ownership, options, bound, response));

@@ -17,6 +17,7 @@ import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.RoutingView;
@@ -184,6 +185,11 @@ public final class VirtualHost implements RoutingView {
         return name;
     }
 
+    /** Returns the storage of each loop, in the order of the loops. */
+    public List<LoopStorage> storage() {
+        return Stream.of(contexts).map(LoopContext::storage).toList();
+    }
+
     public LoopContext home() {
         return home;
     }
@@ -233,13 +239,14 @@ public final class VirtualHost implements RoutingView {
     /** Restarts what the queues have suspended while the host was frozen. May be called from any thread. */
     public void resumeQueues() {
         for (LoopContext context : contexts) {
-            context.loop().execute(() -> queuesOn(context).forEach(Queue::onUnfrozen));
+            context.loop().execute(() -> queuesOn(context.loop()).forEach(Queue::onUnfrozen));
         }
     }
 
     /** Returns the host's queues, including deleted ones that still have dead letters. Call on that loop. */
-    public List<Queue> queuesOn(LoopContext context) {
-        return context.queuesById().values().stream()
+    public List<Queue> queuesOn(Loop loop) {
+        LoopContext context = contexts[loop.index()];
+        return context.queues().all().stream()
                 .filter(queue -> queue.account().virtualHost().equals(name))
                 .sorted(Comparator.comparingLong(Queue::id))
                 .toList();

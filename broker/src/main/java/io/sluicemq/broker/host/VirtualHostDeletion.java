@@ -3,7 +3,7 @@ package io.sluicemq.broker.host;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.routing.Binding;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -21,12 +21,10 @@ public final class VirtualHostDeletion {
     private static final int BATCH_SIZE = 64;
 
     private final VirtualHost host;
-    private final List<LoopContext> contexts;
     private final Loop home;
 
-    private VirtualHostDeletion(VirtualHost host, List<LoopContext> contexts) {
+    private VirtualHostDeletion(VirtualHost host) {
         this.host = host;
-        this.contexts = contexts;
         this.home = host.home().loop();
     }
 
@@ -36,8 +34,8 @@ public final class VirtualHostDeletion {
      * @param prepare runs once the host is marked deleted, and asks its sessions to close
      */
     public static CompletableFuture<Void> run(
-            VirtualHost host, List<LoopContext> contexts, Supplier<CompletableFuture<Void>> prepare) {
-        VirtualHostDeletion deletion = new VirtualHostDeletion(host, contexts);
+            VirtualHost host, Supplier<CompletableFuture<Void>> prepare) {
+        VirtualHostDeletion deletion = new VirtualHostDeletion(host);
         return deletion.forEach(() -> List.of(host), VirtualHost::markDeleted)
                 .thenCompose(_ -> prepare.get())
                 .thenCompose(_ -> deletion.removeAll());
@@ -55,8 +53,8 @@ public final class VirtualHostDeletion {
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),
                         each -> topology.publishRemoval(host.table().deleteExchange(each.name(), false))))
                 .thenCompose(_ -> forEach(() -> host.table().addresses(), topology.addresses()::remove))
-                .thenCompose(_ -> forEach(() -> contexts,
-                        context -> context.loop().execute(host.queueHost(context.loop().index())::close)))
+                .thenCompose(_ -> forEach(host::storage,
+                        storage -> storage.loop().execute(host.queueHost(storage.loop().index())::close)))
                 .thenCompose(_ -> awaitDurable());
     }
 
@@ -81,17 +79,18 @@ public final class VirtualHostDeletion {
     /** Follows the tasks that the home loop has sent to each loop, and their responses. */
     private CompletableFuture<Void> awaitDurable() {
         return CompletableFuture.allOf(
-                contexts.stream().map(context -> awaitDurable(home, context)).toArray(CompletableFuture<?>[]::new));
+                host.storage().stream().map(storage -> awaitDurable(home, storage))
+                        .toArray(CompletableFuture<?>[]::new));
     }
 
     /** Completes on {@code home} when the records that the other loop has appended are durable. */
-    public static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
+    public static CompletableFuture<Void> awaitDurable(Loop home, LoopStorage storage) {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        home.execute(() -> home.send(context.loop(), () -> context.whenDurable(() -> {
-            if (context.journal().state().isFinal()) {
-                done.completeExceptionally(new IllegalStateException(context.journal().state().reason()));
+        home.execute(() -> home.send(storage.loop(), () -> storage.whenDurable(() -> {
+            if (storage.journal().state().isFinal()) {
+                done.completeExceptionally(new IllegalStateException(storage.journal().state().reason()));
             } else {
-                context.loop().send(home, () -> done.complete(null));
+                storage.loop().send(home, () -> done.complete(null));
             }
         })));
         return done;

@@ -4,8 +4,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -19,12 +20,14 @@ import java.util.function.Supplier;
 @LoopOwned
 final class PendingRoutes {
 
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopMemoryTracker memory;
     private final SessionBudget budget;
     private final ArrayDeque<PendingRoute> routes = new ArrayDeque<>(0);
 
-    PendingRoutes(LoopContext context, SessionBudget budget) {
-        this.context = context;
+    PendingRoutes(LoopTasks tasks, LoopMemoryTracker memory, SessionBudget budget) {
+        this.tasks = tasks;
+        this.memory = memory;
         this.budget = budget;
     }
 
@@ -66,7 +69,7 @@ final class PendingRoutes {
             this.result = result;
             message.retainBody();
             budget.beginYield();
-            context.memory().charge(memoryBytes);
+            memory.charge(memoryBytes);
         }
 
         @Override
@@ -79,7 +82,7 @@ final class PendingRoutes {
                 return; // cancelled
             }
             if (started < evaluations.size()) {
-                evaluations.get(started++).start(context.matching(), this::advance);
+                evaluations.get(started++).start(tasks.matching(), this::advance);
                 return;
             }
             routes.remove();
@@ -94,8 +97,8 @@ final class PendingRoutes {
                 callbacks.remove().accept(known);
             }
             message.releaseBody();
-            context.memory().release(memoryBytes);
-            context.loop().execute(budget::endYield); // a closing protocol must not be re-entered
+            memory.release(memoryBytes);
+            tasks.loop().execute(budget::endYield); // a closing protocol must not be re-entered
         }
     }
 }

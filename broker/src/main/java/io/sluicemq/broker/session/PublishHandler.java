@@ -10,7 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
@@ -27,9 +27,11 @@ import io.sluicemq.broker.flow.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -49,7 +51,9 @@ final class PublishHandler {
 
     private static final boolean[] ONE_RESERVED = {true};
 
-    private final LoopContext context;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final SessionProducers session;
     private final RoutingView host;
     private final SessionAlarmState alarm;
@@ -63,16 +67,19 @@ final class PublishHandler {
     /** The publish that waits for promises, followed by the later ones, which must not overtake it. Usually null. */
     private @Nullable ArrayDeque<OrderedPublish> ordered;
 
-    PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
-        this.duplicates = new DuplicateDetector(context, session.host().name());
-        this.context = context;
+    PublishHandler(SessionProducers session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
+            SpoolReader reader) {
+        this.duplicates = new DuplicateDetector(storage, counters, session.host().name());
+        this.storage = storage;
+        this.memory = memory;
+        this.counters = counters;
         this.session = session;
         this.host = session.host();
-        this.observer = host.observer(context.loop());
+        this.observer = host.observer(storage.loop());
         this.alarm = session.alarm();
         this.admission = session.admission();
         this.input = session.input();
-        this.spool = new PublishSpool(session, context, this, reader);
+        this.spool = new PublishSpool(session, storage, memory, counters, this, reader);
     }
 
     PublishObserver observer() {
@@ -92,13 +99,13 @@ final class PublishHandler {
         if (!(publish.producer() instanceof Producer producer)) {
             publishInMemory(publish);
         } else if (refusalOf(publish, producer) instanceof BrokerError error) {
-            context.counters().increment(Counter.REFUSED_BY_POLICY);
+            counters.increment(Counter.REFUSED_BY_POLICY);
             publish.beginStep();
             refuse(publish, error);
         } else if (producer.blockedReason() instanceof BlockedReason reason
                 && producer.dropsIfBlocked(publish.message())
                 && (blockingAlarm(publish) != null || spool.mustTake(publish) || mustFollow(publish))) {
-            context.counters().increment(Counter.DROPPED_WHILE_BLOCKED);
+            counters.increment(Counter.DROPPED_WHILE_BLOCKED);
             publish.beginStep();
             refuse(publish, new BrokerError.AddressFull(
                     publish.message().address(), host.name(), reason.limit()));
@@ -116,7 +123,7 @@ final class PublishHandler {
 
     private void refuse(RoutedPublish publish, BrokerError error) {
         observer.onRefused(publish.message().historyId(), error);
-        publish.failStep(context.loop(), error);
+        publish.failStep(storage.loop(), error);
     }
 
     /** Admits a publish that precedes the spooled ones, or that of a link, which cancels its blocked ones. */
@@ -129,7 +136,7 @@ final class PublishHandler {
     /** Admits a publish that spends no credit. If it is blocked, it waits in memory. */
     void admit(RoutedPublish publish) {
         if (!tryAtOnce(publish)) {
-            submit(publish, context.loop().nanoTime());
+            submit(publish, storage.loop().nanoTime());
         }
     }
 
@@ -168,7 +175,7 @@ final class PublishHandler {
         RoutingResult route = publish.route();
         MulticastAccounts multicast = publish.multicast();
         credit.onRouted(route);
-        if (mustFollow(publish) || (context.alarms().hasDiskShareAlarm() && blockingAlarm(publish) != null)) {
+        if (mustFollow(publish) || (memory.alarms().hasDiskShareAlarm() && blockingAlarm(publish) != null)) {
             credit.spendBlocked();
         } else if ((multicast != null && !multicast.copies().isEmpty()) || hasRateLimit(publish)) {
             credit.spendUnreserved(); // credit covers one topic, and no rate limit
@@ -197,7 +204,7 @@ final class PublishHandler {
             return true;
         }
         if (route.size() == 1 && admission.isIdle() && route.targets()[0].queue().account()
-                .reserve(context.loop(), publish.message().sizeBytes(), 1, null, Set.of()) == null) {
+                .reserve(storage.loop(), publish.message().sizeBytes(), 1, null, Set.of()) == null) {
             onAdmitted(publish, ONE_RESERVED);
             return true;
         }
@@ -225,7 +232,7 @@ final class PublishHandler {
             return predecessor;
         }
         // Clients must be able to delete or replace the retained messages that hold the space.
-        if (context.alarms().hasDiskShareAlarm() && !context.alarms().hasMemoryAlarm()
+        if (memory.alarms().hasDiskShareAlarm() && !memory.alarms().hasMemoryAlarm()
                 && publish.route().retained() instanceof RetainedTopics topics
                 && topics.mayExceedLimit(publish.message().routingKey(), publish.message(),
                         publish.route().size() > 1)) {
@@ -249,16 +256,16 @@ final class PublishHandler {
 
     private long blockedSinceNanos(RoutedPublish publish) {
         CreditReservation credit = creditOf(publish);
-        return credit != null && credit.isTimedOut() ? credit.takeBlockedSinceNanos() : context.loop().nanoTime();
+        return credit != null && credit.isTimedOut() ? credit.takeBlockedSinceNanos() : storage.loop().nanoTime();
     }
 
     /** Counts a blocked publish of a connection that has closed, and fails its confirm. */
     void onDropped(@Nullable Completion completion) {
-        context.counters().increment(Counter.DROPPED_UNCONFIRMED);
+        counters.increment(Counter.DROPPED_UNCONFIRMED);
         if (completion != null) {
             // Use a separate task to avoid calling the protocol re-entrantly.
-            context.loop().execute(() -> completion.fail(
-                    context.loop(), new BrokerError.Unavailable(CLOSED_WHILE_BLOCKED)));
+            storage.loop().execute(() -> completion.fail(
+                    storage.loop(), new BrokerError.Unavailable(CLOSED_WHILE_BLOCKED)));
         }
     }
 
@@ -273,7 +280,7 @@ final class PublishHandler {
         Completion completion = publish.completion();
         Producer producer = publish.producer();
         if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
-            Completion report = Completion.of(context.loop(), rejection -> {
+            Completion report = Completion.of(storage.loop(), rejection -> {
                 if (rejection != null) {
                     producer.onRejected(rejection);
                 }
@@ -296,7 +303,7 @@ final class PublishHandler {
     /** Journals a message if it is durable, then enqueues it. */
     private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
         observer.onDropped(publish.message().historyId(), publish.routed(), publish.route().targets());
-        publish.route().fanOut(publish.message(), 0, context.memory());
+        publish.route().fanOut(publish.message(), 0, memory);
         if (ordered != null) {
             ordered.add(new OrderedPublish(publish, reserved));
         } else if (publish.completion() instanceof FirstPublish first && first.needsPromises()) {
@@ -320,7 +327,7 @@ final class PublishHandler {
 
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
         QueueProxy tap = observer.tapFor(publish.message(), publish.route().size());
-        if (publish.route().mustWaitForJournal(context.journalBackpressure(), session, publish.message().durable())) {
+        if (publish.route().mustWaitForJournal(storage.journalBackpressure(), session, publish.message().durable())) {
             awaitJournal(publish, reserved);
         } else if (!publish.isJournaled()) {
             enqueue(publish, tap, reserved, BrokerJournal.NONE, 0);
@@ -329,7 +336,7 @@ final class PublishHandler {
             if (position == BrokerJournal.NONE) {
                 awaitJournal(publish, reserved);
             } else {
-                enqueue(publish, tap, reserved, position, context.journal().lastPortion());
+                enqueue(publish, tap, reserved, position, storage.journal().lastPortion());
             }
         }
     }
@@ -339,10 +346,10 @@ final class PublishHandler {
         Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
         long[] queueIds = RecordReference.queueIds(publish.route().journaledIds(publish.message().durable()), tap);
-        long position = context.journal().append(publish.message(), queueIds, sequence);
+        long position = storage.journal().append(publish.message(), queueIds, sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
-            context.journal().await(position, completion);
+            storage.journal().await(position, completion);
         }
         return position;
     }
@@ -350,29 +357,29 @@ final class PublishHandler {
     private void awaitJournal(RoutedPublish publish, boolean @Nullable [] reserved) {
         publish.beginStep();
         chargeInput(publish.message());
-        context.journalBackpressure().awaitCapacity(() -> {
+        storage.journalBackpressure().awaitCapacity(() -> {
             RoutedPublish current = publish.withLateSubscribers(host);
             QueueProxy tap = observer.tapFor(publish.message(), current.route().size());
             long position = publish.isJournaled() ? append(current, tap) : BrokerJournal.NONE;
             if (publish.isJournaled() && position == BrokerJournal.NONE) {
-                context.journalBackpressure().stillFull();
+                storage.journalBackpressure().stillFull();
                 return;
             }
-            int portion = publish.isJournaled() ? context.journal().lastPortion() : 0;
+            int portion = publish.isJournaled() ? storage.journal().lastPortion() : 0;
             releaseInput(publish.message());
-            current.route().fanOut(publish.message(), publish.route().size(), context.memory());
+            current.route().fanOut(publish.message(), publish.route().size(), memory);
             enqueue(current, tap, reserved, position, portion);
-            publish.endStep(context.loop());
+            publish.endStep(storage.loop());
         }, publish.route().queues(), session, publish.isJournaled());
     }
 
     private void chargeInput(Message message) {
-        context.memory().charge(message.memoryBytes());
+        memory.charge(message.memoryBytes());
         input.adjust(message.memoryBytes());
     }
 
     private void releaseInput(Message message) {
-        context.memory().release(message.memoryBytes());
+        memory.release(message.memoryBytes());
         input.adjust(-message.memoryBytes());
     }
 
@@ -387,14 +394,14 @@ final class PublishHandler {
         }
         if (position == BrokerJournal.NONE) {
             // Set the timestamp only now, so that time spent blocked does not count against consumers.
-            message.published(context.loop().currentTimeMillis());
+            message.published(storage.loop().currentTimeMillis());
         }
         observer.onStored(tap, message, position, portion);
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
             publish.beginStep();
             boolean isReserved = reserved != null && i < reserved.length && reserved[i];
-            targets[i].enqueue(context, message, position, portion, isReserved, completion, publish.producer());
+            targets[i].enqueue(storage, message, position, portion, isReserved, completion, publish.producer());
         }
     }
 
@@ -434,19 +441,19 @@ final class PublishHandler {
                 }
             }
             write(publish.withTargets(open.toArray(QueueProxy[]::new), publish.routed()), reserved);
-            publish.endStep(context.loop());
+            publish.endStep(storage.loop());
             return true;
         }
 
         private void requestPromises(FirstPublish first) {
             Message message = publish.message();
             RoutingResult route = publish.route();
-            message.published(context.loop().currentTimeMillis());
-            Completion answers = Completion.of(context.loop(), error -> {
+            message.published(storage.loop().currentTimeMillis());
+            Completion answers = Completion.of(storage.loop(), error -> {
                 first.onPromised(error == null);
                 first.addPending();
-                first.finish(context.loop(), error);
-                context.loop().execute(PublishHandler.this::advanceOrdered);
+                first.finish(storage.loop(), error);
+                storage.loop().execute(PublishHandler.this::advanceOrdered);
             });
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
@@ -466,7 +473,7 @@ final class PublishHandler {
         private boolean blocked;
 
         PublishRequest(RoutedPublish publish) {
-            super(context.counters(), publish.message(), publish.route().targets(), publish.multicast());
+            super(counters, publish.message(), publish.route().targets(), publish.multicast());
             this.publish = publish;
             message().retainBody();
         }
@@ -508,7 +515,7 @@ final class PublishHandler {
             PublishHandler.this.onAdmitted(publish.withTargets(targets(), routed()), takeReserved());
             message().releaseBody();
             if (blocked) {
-                publish.endStep(context.loop());
+                publish.endStep(storage.loop());
             }
         }
 
@@ -530,7 +537,7 @@ final class PublishHandler {
         public void resubmit() {
             publishInMemory(publish.withTargets(targets(), routed()));
             message().releaseBody();
-            publish.endStep(context.loop());
+            publish.endStep(storage.loop());
         }
 
         @Override

@@ -14,7 +14,7 @@ import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MessageAdmissionRequest;
@@ -22,7 +22,9 @@ import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayDeque;
@@ -63,7 +65,9 @@ final class PublishSpool {
     private static final int CONNECTIONS_PER_ALLOWANCE = 16;
 
     private final SessionProducers session;
-    private final LoopContext context;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final PublishHandler publisher;
     private final SpoolReader reader;
     private final Map<Producer, List<Lane>> lanes = new LinkedHashMap<>(0);
@@ -82,16 +86,19 @@ final class PublishSpool {
     private int pendingWrites;
     private @Nullable Runnable onCaughtUp;
 
-    PublishSpool(SessionProducers session, LoopContext context, PublishHandler publisher, SpoolReader reader) {
+    PublishSpool(SessionProducers session, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
+            PublishHandler publisher, SpoolReader reader) {
         this.session = session;
-        this.context = context;
+        this.storage = storage;
+        this.memory = memory;
+        this.counters = counters;
         this.publisher = publisher;
         this.reader = reader;
     }
 
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
-        return !context.alarms().hasDiskAlarm() && fitsOnDisk(bytes)
+        return !memory.alarms().hasDiskAlarm() && fitsOnDisk(bytes)
                 && diskBytes + bytes <= allowance().ledger().capacity() / CONNECTIONS_PER_ALLOWANCE;
     }
 
@@ -106,7 +113,7 @@ final class PublishSpool {
 
     /** Blocked publishes must take neither the space that is left for others, nor a multiple of their tenant's limit. */
     private boolean fitsOnDisk(long bytes) {
-        long maxBytes = context.disk().freeBytes() / FREE_DISK_DIVISOR;
+        long maxBytes = storage.disk().freeBytes() / FREE_DISK_DIVISOR;
         if (session.host().account() instanceof CapacityAccount tenant
                 && tenant.limits().maxWaitingBytes() != AddressLimits.NONE) {
             maxBytes = Math.min(maxBytes, tenant.limits().maxWaitingBytes());
@@ -132,7 +139,7 @@ final class PublishSpool {
         if (message.memoryBytes() < message.sizeBytes()) {
             return allowance().maxLimit() > 0; // its body is in the journal already
         }
-        long maxBytes = context.memory().input().isTight()
+        long maxBytes = memory.input().isTight()
                 ? 0
                 : Math.min(producer.maxResidentBytes(), session.fairShareBytes() / 4);
         return session.admission().blockedBytes() + message.sizeBytes() > maxBytes && hasCapacity(message.sizeBytes());
@@ -197,8 +204,8 @@ final class PublishSpool {
             addExcess(entry.sizeBytes);
         }
         adjustMemory(entry.overheadBytes + message.memoryBytes());
-        context.counters().increment(Counter.PARKED_MESSAGES);
-        context.counters().add(Counter.PARKED_BYTES, entry.sizeBytes);
+        counters.increment(Counter.PARKED_MESSAGES);
+        counters.add(Counter.PARKED_BYTES, entry.sizeBytes);
         if (unwrittenBytes > batchBytes) {
             write();
         }
@@ -208,7 +215,7 @@ final class PublishSpool {
     private void addExcess(long deltaBytes) {
         excessBytes += deltaBytes;
         session.disk().addExcessBlockedBytes(deltaBytes);
-        context.memory().budget().excessBlockedBytes().add(deltaBytes);
+        memory.budget().excessBlockedBytes().add(deltaBytes);
     }
 
     /** Returns the size of the blocked publishes in the journal. */
@@ -221,21 +228,21 @@ final class PublishSpool {
      * because even an admitted publish needs space for its record.
      */
     private void rejectExcess() {
-        MemoryBudget budget = context.memory().budget();
-        boolean deadlocked = context.alarms().hasDiskAlarm()
-                ? context.journal()
+        MemoryBudget budget = memory.budget();
+        boolean deadlocked = memory.alarms().hasDiskAlarm()
+                ? storage.journal()
                         .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())
                 : session.disk().mustDiscard();
         if (excessBytes > 0 && deadlocked) {
             BrokerError error = new BrokerError.Unavailable(
-                    "cannot keep the blocked message: " + context.alarms().diskReason());
+                    "cannot keep the blocked message: " + memory.alarms().diskReason());
             allLanes().forEach(lane -> lane.rejectExcess(error));
         }
     }
 
     /** While memory for input is short, a connection's first small publish may exceed what other connections have left. */
     private boolean acquireAllowance(int bytes) {
-        if (diskBytes == 0 && bytes <= 2 * BodyStore.THRESHOLD_BYTES && context.memory().input().isTight()) {
+        if (diskBytes == 0 && bytes <= 2 * BodyStore.THRESHOLD_BYTES && memory.input().isTight()) {
             allowance().acquire(bytes);
             return true;
         }
@@ -244,7 +251,7 @@ final class PublishSpool {
 
     /** Moves the publishes that wait for a full batch to the journal. */
     void write() {
-        if (unwrittenBytes > 0 && !context.alarms().hasDiskAlarm()) {
+        if (unwrittenBytes > 0 && !memory.alarms().hasDiskAlarm()) {
             unwrittenBytes = 0;
             while (!unwrittenLanes.isEmpty()) {
                 unwrittenLanes.removeFirst().write();
@@ -254,8 +261,8 @@ final class PublishSpool {
 
     void adjustMemory(long deltaBytes) {
         session.input().adjust(deltaBytes);
-        context.memory().adjustParked(deltaBytes);
-        context.memory().adjust(deltaBytes);
+        memory.adjustParked(deltaBytes);
+        memory.adjust(deltaBytes);
     }
 
     /** Returns whether reading must pause because the journal is behind; if so, {@code resume} runs once afterwards. */
@@ -269,27 +276,27 @@ final class PublishSpool {
 
     /** A disk alarm blocks the producer instead, because a read pause would also stop its acknowledgements. */
     boolean awaitsJournal() {
-        return pendingWrites > 0 && !context.alarms().hasDiskAlarm();
+        return pendingWrites > 0 && !memory.alarms().hasDiskAlarm();
     }
 
     void onWriteChanged(int delta) {
         pendingWrites += delta;
         if (onCaughtUp != null && !awaitsJournal()) {
-            context.loop().execute(onCaughtUp);
+            storage.loop().execute(onCaughtUp);
             onCaughtUp = null;
         }
     }
 
     void onAlarmChanged() {
         onWriteChanged(0);
-        if (excessBytes > 0 && context.alarms().hasAnyDiskAlarm()) {
-            context.loop().execute(this::rejectExcess);
+        if (excessBytes > 0 && memory.alarms().hasAnyDiskAlarm()) {
+            storage.loop().execute(this::rejectExcess);
         }
     }
 
     private void submitLater(Lane lane) {
         if (!lane.waiting.isEmpty() && resumable.add(lane) && resumable.size() == 1) {
-            context.loop().execute(() -> {
+            storage.loop().execute(() -> {
                 List<Lane> due = List.copyOf(resumable);
                 resumable.clear();
                 due.forEach(Lane::submit);
@@ -430,7 +437,7 @@ final class PublishSpool {
             request.refreshTargets(session.host());
             requests.add(request);
             submitted++;
-            admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop().nanoTime());
+            admission.submit(request, producer, deferred == null ? entry.sinceNanos : storage.loop().nanoTime());
         }
 
         void write() {
@@ -448,7 +455,7 @@ final class PublishSpool {
                 entry.batch = batch;
                 entry.index = i;
             }
-            batch.write(context.bodies());
+            batch.write(storage.bodies());
             session.disk().onUsageChanged();
         }
 
@@ -456,13 +463,13 @@ final class PublishSpool {
             for (Entry entry : waiting.stream().filter(each -> each.isExcess).toList()) {
                 if (waiting.remove(entry)) { // an earlier rejection may have closed the connection
                     waitingBytes -= entry.sizeBytes;
-                    context.counters().increment(Counter.REFUSED_BY_POLICY);
+                    counters.increment(Counter.REFUSED_BY_POLICY);
                     reject(entry, error);
                 }
             }
             for (Request request : List.copyOf(requests)) {
                 if (request.entry.isExcess && session.admission().reject(producer, request, error)) {
-                    context.counters().increment(Counter.REFUSED_BY_POLICY);
+                    counters.increment(Counter.REFUSED_BY_POLICY);
                 }
             }
         }
@@ -473,7 +480,7 @@ final class PublishSpool {
             if (entry.completion == null) {
                 producer.onRejected(error);
             } else {
-                entry.completion.fail(context.loop(), error);
+                entry.completion.fail(storage.loop(), error);
             }
         }
 
@@ -507,8 +514,8 @@ final class PublishSpool {
             }
             if (entry.chargedBytes > 0) {
                 adjustMemory(-entry.overheadBytes - (resident == null ? 0 : resident.memoryBytes()));
-                context.counters().decrement(Counter.PARKED_MESSAGES);
-                context.counters().add(Counter.PARKED_BYTES, -entry.sizeBytes);
+                counters.decrement(Counter.PARKED_MESSAGES);
+                counters.add(Counter.PARKED_BYTES, -entry.sizeBytes);
                 submitLater(this);
                 producer.onUnparked(entry.sizeBytes, entry.chargedBytes);
             }
@@ -524,7 +531,7 @@ final class PublishSpool {
         private boolean[] reservedTargets = {};
 
         private Request(Lane lane, Entry entry, RoutingResult route, @Nullable MulticastAccounts exchange) {
-            super(context.counters(),
+            super(counters,
                     Message.placeholder(0, entry.sizeBytes - Message.OVERHEAD_BYTES - entry.bodyBytes, entry.bodyBytes),
                     route.targets(), exchange);
             this.lane = lane;
@@ -619,13 +626,13 @@ final class PublishSpool {
             lane.reading--;
             withdraw();
             if (entry.completion != null) {
-                entry.completion.succeed(context.loop());
+                entry.completion.succeed(storage.loop());
             }
             lane.end(entry);
         }
 
         void onUnreadable(BrokerError error) {
-            release(context.loop(), null);
+            release(storage.loop(), null);
             lane.reading--;
             onRejected(error);
         }

@@ -103,7 +103,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         this.context = registry.context();
         this.registry = registry;
         this.budget = budget;
-        this.loopTime = context.time().open(host.holder().user(spec.user().name()));
+        this.loopTime = context.tasks().time().open(host.holder().user(spec.user().name()));
         this.admin = spec.listener() instanceof AdminListener;
         this.protocol = context.metrics().protocol(spec.protocol());
         this.connectedMillis = context.loop().currentTimeMillis();
@@ -255,12 +255,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public BodyStore bodies() {
-        return context.bodies().forConnection(producers.input(), producers.disk());
+        return context.storage().bodies().forConnection(producers.input(), producers.disk());
     }
 
     @Override
     public ConversionStore conversions() {
-        return context.bodies().conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
+        return context.storage().bodies().conversions(host.share(Resource.CONVERSION_MEMORY).user(spec.user().id()));
     }
 
     public Authorizer authorizer() {

@@ -8,8 +8,10 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import java.util.Objects;
@@ -32,7 +34,9 @@ final class SessionAlarmState {
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final SessionTransactions transactions;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
     private final SessionSpec spec;
@@ -53,16 +57,19 @@ final class SessionAlarmState {
     private boolean closed;
     private final OneShotTimer transactionTimeout;
 
-    SessionAlarmState(LoopContext context, SessionSpec spec, ConnectionIdentity client, SessionProducers producers) {
-        this.context = context;
-        this.alarms = context.alarms();
+    SessionAlarmState(LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, SessionSpec spec,
+            ConnectionIdentity client, SessionProducers producers) {
+        this.tasks = tasks;
+        this.storage = storage;
+        this.memory = memory;
+        this.alarms = memory.alarms();
         this.listener = spec.listener();
         this.spec = spec;
         this.client = client;
         this.producers = producers;
-        this.transactionTimeout = new OneShotTimer(context.loop());
+        this.transactionTimeout = new OneShotTimer(storage.loop());
         this.transactions =
-                new SessionTransactions(context, Objects.requireNonNull(client.holder()), producers.disk(),
+                new SessionTransactions(tasks, memory, Objects.requireNonNull(client.holder()), producers.disk(),
                         this::refreshLater);
     }
 
@@ -123,7 +130,7 @@ final class SessionAlarmState {
     /** Returns the reason of the alarm that applies to a message with this route, or null. */
     private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
         if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || target.isJournaled(persistent)
-                || target.mustWaitForJournal(context.journalBackpressure(), producers, false))) {
+                || target.mustWaitForJournal(storage.journalBackpressure(), producers, false))) {
             return alarms.reason();
         }
         if (exceedsDiskShare(target, persistent)) {
@@ -153,7 +160,7 @@ final class SessionAlarmState {
                 || (listener.requestsTimeOut() && !exceedsDiskShareOfUser(target, persistent))) {
             return null;
         }
-        if (context.memory().isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
+        if (memory.isMostlyParked() && !alarms.hasDiskAlarm() && !exceedsDiskShare(target, persistent)
                 && !target.exceedsMemoryShare()) {
             return null; // parked publishes would wait for their own memory, which only a queue can page out
         }
@@ -194,7 +201,7 @@ final class SessionAlarmState {
 
     private void refreshLater() {
         if (blocked) {
-            context.loop().execute(alarms::refreshSessions);
+            storage.loop().execute(alarms::refreshSessions);
         }
     }
 
@@ -204,7 +211,7 @@ final class SessionAlarmState {
         }
         if (alarms.hasMemoryAlarm() && transactions.count() > 0) {
             // Use a separate task: the caller may be a transaction in the middle of an update.
-            context.loop().execute(transactions::pageOut);
+            storage.loop().execute(transactions::pageOut);
         }
         String reason = reason(route, needsDisk);
         if (reason != null) {
@@ -231,14 +238,14 @@ final class SessionAlarmState {
     /** Like {@link #alarmFor}, but for input that has not arrived, which the session's own memory also limits. */
     private @Nullable String reason(RoutingResult target, boolean persistent) {
         // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
-        String reason = alarmFor(target, persistent || context.memory().holders().isReserveLow());
+        String reason = alarmFor(target, persistent || memory.holders().isReserveLow());
         return reason == null && (exceedsBufferShare() || transactions.exceedsMemoryShare())
                 ? alarms.memoryReason()
                 : reason;
     }
 
     private boolean exceedsBufferShare() {
-        return bufferedBytes > context.memory().budget().limits().sessionInputShareBytes();
+        return bufferedBytes > memory.budget().limits().sessionInputShareBytes();
     }
 
     void close() {
@@ -246,7 +253,7 @@ final class SessionAlarmState {
         if (blocked) {
             transactionTimeout.cancel();
             // A commit that waits for the journal outlives its session.
-            context.loop().execute(transactions::abortHolders);
+            storage.loop().execute(transactions::abortHolders);
         }
     }
 }

@@ -145,12 +145,12 @@ final class SessionBudget implements ConnectionMemory {
 
     /** Pauses the connection's input until its next turn if the loop's slice of matching work is exhausted. */
     void chargeWork(long cost) {
-        if (cost <= MessageFilter.INLINE_COST || yielding || registry.context().matching().tryCharge(cost)) {
+        if (cost <= MessageFilter.INLINE_COST || yielding || registry.context().tasks().matching().tryCharge(cost)) {
             return;
         }
         yielding = true;
         beginYield();
-        registry.context().matching().defer(cost, () -> {
+        registry.context().tasks().matching().defer(cost, () -> {
             yielding = false;
             endYield();
         });

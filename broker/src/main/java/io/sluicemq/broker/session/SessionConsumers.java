@@ -15,12 +15,12 @@ import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.observe.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
 import java.util.HashSet;
@@ -39,7 +39,7 @@ public final class SessionConsumers implements ConsumerOperations {
 
     private final ServerSession session;
     private final VirtualHost host;
-    private final LoopContext context;
+    private final LoopMemoryTracker memory;
     private final SessionRegistry registry;
     private final SessionBudget budget;
     private final Authorizer authorizer;
@@ -54,7 +54,7 @@ public final class SessionConsumers implements ConsumerOperations {
             ProtocolCounters protocol) {
         this.session = session;
         this.host = session.host();
-        this.context = registry.context();
+        this.memory = registry.context().memory();
         this.registry = registry;
         this.budget = budget;
         this.authorizer = authorizer;
@@ -90,7 +90,7 @@ public final class SessionConsumers implements ConsumerOperations {
         }
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);
         QueueConsumer consumer = proxy.newConsumer(
-                keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop(), session);
+                keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, memory.loop(), session);
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
             consumer.acknowledgeCopies(budget.share());
         }
@@ -98,15 +98,15 @@ public final class SessionConsumers implements ConsumerOperations {
         consumer.setOwner(handle);
         consumers.add(handle);
         protocol.addConsumers(1);
-        proxy.run(context.loop(), () -> {
+        proxy.run(memory.loop(), () -> {
             Queue queue = proxy.queue();
             BrokerError locked = session.topology().checkLock(queue);
             BrokerError error = locked != null ? locked : queue.consumers().subscribe(consumer);
             if (error != null) {
-                queue.loop().send(context.loop(), () -> {
+                queue.loop().send(memory.loop(), () -> {
                     removeConsumer(handle);
                     handle.onReleased();
-                    response.failed(context.loop(), error);
+                    response.failed(memory.loop(), error);
                 });
             } else {
                 response.done(queue.loop(), handle);
@@ -156,7 +156,7 @@ public final class SessionConsumers implements ConsumerOperations {
                 name, "", settled, false, false, 0, false, 0,
                 session.isAdmin() ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
         QueueConsumer consumer = proxy.newConsumer(
-                once, new GetTarget(constraint, onAckTimeout, callback), context.loop(), session);
+                once, new GetTarget(constraint, onAckTimeout, callback), memory.loop(), session);
         if (settled || session.isAdmin()) {
             startGet(proxy, consumer, callback);
             return;
@@ -188,7 +188,7 @@ public final class SessionConsumers implements ConsumerOperations {
         CrossLoopCallback<@Nullable Delivery> response = session.crossLoop(withoutMessage);
         String name = consumer.spec().queue();
         boolean settled = consumer.isPresettled();
-        proxy.run(context.loop(), () -> {
+        proxy.run(memory.loop(), () -> {
             Queue queue = proxy.queue();
             if (queue.isRemoved()) {
                 response.failed(queue.loop(), host.noQueue(name));
@@ -222,7 +222,7 @@ public final class SessionConsumers implements ConsumerOperations {
     public QueueConsumer newTaker(String queue) {
         QueueConsumer taker = new QueueConsumer(
                 new ConsumerSpec(queue, "", false, false, false, 0, false, 0, Map.of()),
-                new GetTarget(null, _ -> {}, Callback.<@Nullable Delivery>of(_ -> {}, _ -> {})), context.loop(),
+                new GetTarget(null, _ -> {}, Callback.<@Nullable Delivery>of(_ -> {}, _ -> {})), memory.loop(),
                 session);
         taker.end();
         return taker;
@@ -266,7 +266,7 @@ public final class SessionConsumers implements ConsumerOperations {
 
     @Override
     public ReplyAddress openReplyAddress(ConsumerTarget target) {
-        context.loop().assertCurrent();
+        memory.loop().assertCurrent();
         DirectReplyAddress address = DirectReplyAddress.open(session, registry, host.newName(), target);
         replyAddresses.add(address);
         return address;
@@ -293,7 +293,7 @@ public final class SessionConsumers implements ConsumerOperations {
         if (blocks != 0) {
             session.share(Resource.UNACKNOWLEDGED_MEMORY).acquire(blocks * REPLY_BLOCK_BYTES);
         }
-        context.memory().adjust(
+        memory.adjust(
                 deltaBytes, MemoryBudget.largePart(unwrittenReplyBytes) - MemoryBudget.largePart(before));
     }
 
@@ -311,7 +311,7 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         SessionRegistry target = registry.peers()[index];
-        context.loop().send(target.context().loop(),
+        memory.loop().send(target.context().loop(),
                 () -> response.done(target.context().loop(), target.replyAddresses().containsKey(name)));
     }
 

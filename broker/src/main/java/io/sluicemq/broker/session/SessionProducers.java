@@ -27,7 +27,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -39,8 +40,10 @@ import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.SessionRateLimits;
 import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
 import io.sluicemq.broker.resource.memory.InputBudget;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import io.sluicemq.broker.transaction.LocalTransaction;
@@ -66,7 +69,10 @@ public final class SessionProducers
     private final ConnectionDiskState disk;
     private final ServerSession session;
     private final VirtualHost host;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopMetrics metrics;
     private final SessionRegistry registry;
     private final SessionBudget budget;
     private final Authorizer authorizer;
@@ -90,25 +96,29 @@ public final class SessionProducers
             Authorizer authorizer) {
         this.session = session;
         this.host = session.host();
-        this.context = registry.context();
+        this.tasks = registry.context().tasks();
+        this.storage = registry.context().storage();
+        this.memory = registry.context().memory();
+        this.metrics = registry.context().metrics();
         this.registry = registry;
-        this.observer = host.observer(context.loop());
+        this.observer = host.observer(storage.loop());
         this.budget = budget;
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router(), budget);
-        this.pendingRoutes = new PendingRoutes(context, budget);
+        this.pendingRoutes = new PendingRoutes(tasks, memory, budget);
         this.listener = spec.listener();
-        this.input = context.memory().input().open(host.holder().user(spec.user().id()), this);
+        this.input = memory.input().open(host.holder().user(spec.user().id()), this);
         this.admission = new AdmissionController(
-                host, context.loop(), context.counters(), context.memory(), context.metrics().blockedNanos(), session,
+                host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(), session,
                 false);
         admission.chargeTo(input);
-        admission.limitRatesWith(new SessionRateLimits(context, host, host.addressRates(), host.publishRate(), spec));
-        this.disk = new ConnectionDiskState(context.disk(), host.diskAllowance(), session.holder(),
+        admission.limitRatesWith(new SessionRateLimits(storage.loop(), metrics.counters(), host, host.addressRates(),
+                host.publishRate(), spec));
+        this.disk = new ConnectionDiskState(storage.disk(), host.diskAllowance(), session.holder(),
                 () -> blockedJournalBytes() + transactions().journalBytes());
-        this.alarm = new SessionAlarmState(context, spec, session, this);
-        this.publisher = new PublishHandler(this, context, registry.spoolReader());
-        context.disk().add(disk);
+        this.alarm = new SessionAlarmState(tasks, storage, memory, spec, session, this);
+        this.publisher = new PublishHandler(this, storage, memory, metrics.counters(), registry.spoolReader());
+        storage.disk().add(disk);
     }
 
     ConnectionDiskState disk() {
@@ -117,7 +127,7 @@ public final class SessionProducers
 
     @Override
     public Loop loop() {
-        return context.loop();
+        return storage.loop();
     }
 
     @Override
@@ -149,7 +159,7 @@ public final class SessionProducers
     public void onMessageTooLarge() {
         long userLimit = session.principal().usage().messageBytes().get();
         long hostLimit = host.usage().messageBytes().get();
-        context.metrics().limitExceeded(
+        metrics.limitExceeded(
                 "message over the limit of " + Math.min(userLimit, hostLimit) + " bytes for '"
                         + (userLimit <= hostLimit ? session.user() : host.name()) + "', sent by " + session);
     }
@@ -202,7 +212,7 @@ public final class SessionProducers
     @Override
     public boolean transactionsExceedShare() {
         return alarm.transactions().exceedsMemoryShare()
-                || (context.alarms().blocksAllProducers() && transactionBytes() > fairShareBytes());
+                || (memory.alarms().blocksAllProducers() && transactionBytes() > fairShareBytes());
     }
 
     @Override
@@ -212,7 +222,7 @@ public final class SessionProducers
 
     @Override
     public boolean isResourceAlarmActive() {
-        return context.alarms().isActive();
+        return memory.alarms().isActive();
     }
 
     @Override
@@ -232,7 +242,7 @@ public final class SessionProducers
 
     @Override
     public @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey) {
-        context.loop().assertCurrent();
+        storage.loop().assertCurrent();
         String key = Objects.requireNonNullElse(routingKey, "");
         return isReply(exchange, key) || ServiceNames.acceptsRequests(key) && !isAdmin()
                 && (exchange.isEmpty() || exchange.equals(AddressOperations.TOPIC_EXCHANGE))
@@ -264,7 +274,7 @@ public final class SessionProducers
 
     @Override
     public PublishResult publish(Message message, @Nullable Completion completion, @Nullable Producer producer) {
-        assert context.loop().isCurrent();
+        assert storage.loop().isCurrent();
         if (isDirectReply(message)) {
             CreditReservation.spendUnreserved(producer);
             if (!hasValidReplyAddress(message)) {
@@ -300,7 +310,7 @@ public final class SessionProducers
             if (known instanceof RoutingResult route) {
                 RoutedPublish publish = onRouted(message, route, completion, producer);
                 publisher.publish(publish);
-                publish.endStep(context.loop());
+                publish.endStep(storage.loop());
             } else {
                 publisher.onDropped(completion);
             }
@@ -309,9 +319,9 @@ public final class SessionProducers
 
     private RoutedPublish onRouted(
             Message message, RoutingResult route, @Nullable Completion completion, @Nullable Producer producer) {
-        context.counters().increment(Counter.PUBLISHED);
+        metrics.counters().increment(Counter.PUBLISHED);
         if (completion != null) {
-            completion.trackWith(context.metrics().confirmMetrics());
+            completion.trackWith(metrics.confirmMetrics());
         }
         if (producer != null) {
             producer.onRouted(route.size());
@@ -366,7 +376,7 @@ public final class SessionProducers
     @Override
     public ProducerCredits openCredit(String exchange, String routingKey, Producer producer,
             ProducerCredits.Listener target) {
-        context.loop().assertCurrent();
+        storage.loop().assertCurrent();
         if (producer.credit() != null) {
             throw new IllegalStateException(producer.description() + " already has a credit reservation");
         }
@@ -407,10 +417,10 @@ public final class SessionProducers
             if (result == PublishResult.REQUEST && (isAdmin() || registry.management() == null)) {
                 return RoutingResult.EMPTY; // an operator's move must not turn stored messages into requests
             } else if (result == PublishRefusal.MATCHING_LIMIT) {
-                context.metrics().limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
+                metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
                         + host.name() + "' over the matching work limit, published by " + session);
             } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
-                context.metrics().limitExceeded("message for the missing divert target '"
+                metrics.limitExceeded("message for the missing divert target '"
                         + registry.router().missingTarget() + "' in vhost '" + host.name() + "', published by "
                         + session);
             }
@@ -420,7 +430,7 @@ public final class SessionProducers
             message.hiddenKeys(List.of()); // message memory does not count them
         }
         if (route.isDelayed() && message.notBeforeMillis() == 0) {
-            message.delay(context.loop().currentTimeMillis(), delayMillis(message.headers().get("x-delay")));
+            message.delay(storage.loop().currentTimeMillis(), delayMillis(message.headers().get("x-delay")));
         }
         if (route.size() == 0 || tryEvaluateNow(route.isSelective() ? route.filterCost(properties) : 0)) {
             return completeRoute(message,
@@ -450,9 +460,9 @@ public final class SessionProducers
         }
         if (route.size() == 0 && countsUnrouted) {
             hadUnrouted = true;
-            context.metrics().onUnrouted(host.name(), session, message);
+            metrics.onUnrouted(host.name(), session, message);
         } else if (hadUnrouted) {
-            context.metrics().unroutedProducers().onRouted(host.name(), session, message);
+            metrics.unroutedProducers().onRouted(host.name(), session, message);
         }
         if (route.size() > 1) {
             budget.chargeFanOut(route.size());
@@ -546,15 +556,15 @@ public final class SessionProducers
             return;
         }
         int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers().length);
-        context.counters().increment(Counter.PUBLISHED);
+        metrics.counters().increment(Counter.PUBLISHED);
         SessionRegistry target = registry.peers()[index];
         if (target == registry) {
             DirectReplyAddress.deliver(registry, message);
         } else {
-            context.crossLoop().onSent(target.context().loop(), message.memoryBytes());
+            storage.crossLoop().onSent(target.context().loop(), message.memoryBytes());
             message.retainBody();
-            context.loop().send(target.context().loop(), () -> {
-                target.context().crossLoop().onReceived(context.crossLoop(), message.memoryBytes());
+            storage.loop().send(target.context().loop(), () -> {
+                target.context().storage().crossLoop().onReceived(storage.crossLoop(), message.memoryBytes());
                 DirectReplyAddress.deliver(target, message);
                 message.releaseBody();
             });
@@ -563,7 +573,7 @@ public final class SessionProducers
 
     @Override
     public boolean congested(Runnable resume) {
-        return publisher.spool().congested(resume) || context.crossLoop().congested(resume);
+        return publisher.spool().congested(resume) || storage.crossLoop().congested(resume);
     }
 
     public boolean hasPendingRoutes() {
@@ -582,7 +592,7 @@ public final class SessionProducers
     public void addBufferedBytes(long deltaBytes) {
         alarm.addBufferedBytes(deltaBytes);
         input.adjust(deltaBytes);
-        context.memory().adjust(deltaBytes);
+        memory.adjust(deltaBytes);
     }
 
     @Override
@@ -598,7 +608,7 @@ public final class SessionProducers
     @Override
     public int maxReadBytes() {
         // Each connection learns of congestion only from its own read, and there may be thousands in one iteration.
-        return context.crossLoop().isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
+        return storage.crossLoop().isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
     }
 
     @Override
@@ -621,14 +631,14 @@ public final class SessionProducers
     @Override
     public long parkingLimitBytes() {
         // Most connections park nothing, so an equal share applies only when memory is short.
-        return context.memory().input().isTight() || context.memory().holders().isReserveLow()
+        return memory.input().isTight() || memory.holders().isReserveLow()
                 ? fairShareBytes()
-                : context.memory().fairShareBytes(1, false);
+                : memory.fairShareBytes(1, false);
     }
 
     @Override
     public long fairShareBytes() {
-        return context.memory().fairShareBytes(registry.sessions().size(), alarm.isBlocked());
+        return memory.fairShareBytes(registry.sessions().size(), alarm.isBlocked());
     }
 
     @Override
@@ -659,7 +669,7 @@ public final class SessionProducers
             Completion completion,
             Producer producer,
             boolean onCredit) {
-        context.counters().increment(Counter.PUBLISHED);
+        metrics.counters().increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         reportRoute(message, route);
@@ -673,7 +683,7 @@ public final class SessionProducers
 
     @Override
     public void abortBlockedPublishes() {
-        context.loop().assertCurrent();
+        storage.loop().assertCurrent();
         pendingRoutes.cancelAll();
         List.copyOf(credits).forEach(CreditReservation::close);
         int dropped = publisher.spool().close() + admission.close();
@@ -690,7 +700,7 @@ public final class SessionProducers
             barrier.close();
         }
         input.close();
-        context.disk().remove(disk);
+        storage.disk().remove(disk);
         if (requests != null) {
             requests.chargeIfClosed();
         }

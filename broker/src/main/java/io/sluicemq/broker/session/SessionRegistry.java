@@ -58,7 +58,7 @@ public final class SessionRegistry {
     public SessionRegistry(
             LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
         this.context = context;
-        this.spoolReader = new SpoolReader(context);
+        this.spoolReader = new SpoolReader(context.storage());
         this.credits = credits;
         this.peers = peers;
         context.alarms().listener(this::refreshAlarms);

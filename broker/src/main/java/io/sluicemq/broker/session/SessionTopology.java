@@ -11,9 +11,9 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.QueueRedeclarationCheck;
 import io.sluicemq.broker.host.TopologyWriter;
@@ -41,7 +41,7 @@ public final class SessionTopology implements TopologyOperations {
 
     private final ServerSession session;
     private final VirtualHost host;
-    private final LoopContext context;
+    private final Loop loop;
     private final Authorizer authorizer;
 
     /** The bindings that this session has created and that may still be {@linkplain #isTemporary temporary}. */
@@ -53,7 +53,7 @@ public final class SessionTopology implements TopologyOperations {
     SessionTopology(ServerSession session, Authorizer authorizer) {
         this.session = session;
         this.host = session.host();
-        this.context = session.context();
+        this.loop = session.context().loop();
         this.authorizer = authorizer;
     }
 
@@ -84,7 +84,7 @@ public final class SessionTopology implements TopologyOperations {
             BiConsumer<TopologyWriter, CrossLoopCallback<@Nullable Void>> change) {
         if (!rejectIf(refusal, callback)) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.change(context.loop(), topology -> change.accept(topology, response));
+            host.change(loop, topology -> change.accept(topology, response));
         }
     }
 
@@ -114,7 +114,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void describeExchange(String name, Callback<ExchangeSpec> callback) {
-        context.loop().assertCurrent();
+        loop.assertCurrent();
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         if (!mayInspectExchange(name)) {
             callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, name));
@@ -193,14 +193,14 @@ public final class SessionTopology implements TopologyOperations {
             if (queue.ownership().is(Ownership.Kind.TEMPORARY) || queue.ownership().is(Ownership.Kind.ORDINARY)) {
                 bindings.addAll(host.table().bindingsToQueue(queue.spec().name()));
                 if (authorizer.declareOwnQueue(queue.spec()) != null) {
-                    queue.run(context.loop(), queue.queue()::remove); // its arguments cannot change
+                    queue.run(loop, queue.queue()::remove); // its arguments cannot change
                 }
             }
         }
         bindings.removeIf(binding -> authorizer.bindFrom(binding.source(), binding.routingKey()) == null);
         trackedBindings().filter(binding -> authorizer.bind(binding.toSpec()) != null).forEach(bindings::add);
         for (Binding binding : bindings) {
-            host.change(context.loop(), topology -> topology.publishRemoval(host.table().unbind(binding)));
+            host.change(loop, topology -> topology.publishRemoval(host.table().unbind(binding)));
         }
     }
 
@@ -225,7 +225,7 @@ public final class SessionTopology implements TopologyOperations {
     @Override
     public void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,
             Callback<BindingStatus> callback) {
-        context.loop().assertCurrent();
+        loop.assertCurrent();
         callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
     }
 
@@ -309,14 +309,14 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(mismatch == null ? e.error() : mismatch);
             return;
         }
-        host.change(context.loop(),
+        host.change(loop,
                 topology -> topology.declareQueue(session, queue, ownership, options, bound, response));
     }
 
     /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
     @Nullable
     QueueProxy accessibleQueue(String name, Callback<?> callback) {
-        context.loop().assertCurrent();
+        loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (proxy == null) {
             callback.onFailure(host.noQueue(name));
@@ -364,18 +364,18 @@ public final class SessionTopology implements TopologyOperations {
                 queue.markUsed();
                 response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, queue.status());
             };
-            if (proxy.home() == context) {
+            if (proxy.home().loop() == loop) {
                 // Run after work already sent to the queue, which the caller may have seen confirmed.
-                context.loop().execute(inspect);
+                loop.execute(inspect);
             } else {
-                proxy.run(context.loop(), inspect);
+                proxy.run(loop, inspect);
             }
         }
     }
 
     @Override
     public void describeQueue(String name, Callback<QueueSpec> callback) {
-        context.loop().assertCurrent();
+        loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (checkInspectQueue(name) instanceof BrokerError refusal) {
             callback.onFailure(refusal);
@@ -431,7 +431,7 @@ public final class SessionTopology implements TopologyOperations {
         if (!rejectIf(authorizer.check(QueueOperation.SUSPEND, name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            proxy.run(context.loop(), () -> proxy.pause(paused, response));
+            proxy.run(loop, () -> proxy.pause(paused, response));
         }
     }
 }

@@ -3,11 +3,13 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +27,9 @@ final class SessionWaits {
 
     /** Call on the session's loop. */
     static Map<WaitReason, String> of(ServerSession session, Map<WaitReason, String> reported) {
-        LoopContext context = session.context();
+        LoopTasks tasks = session.context().tasks();
+        LoopStorage storage = session.context().storage();
+        ResourceAlarmMonitor alarms = session.context().alarms();
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
         if (session.producers().admission().blockingRateLimit() instanceof BlockedReason limit) {
@@ -39,9 +43,9 @@ final class SessionWaits {
             waits.remove(WaitReason.FULL_ADDRESS);
         }
         RoutingResult route = session.producers().alarm().route();
-        if ((context.journalBackpressure().hasWaitingWrites() || session.producers().awaitsJournal())
+        if ((storage.journalBackpressure().hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
-                        || route.mustWaitForJournal(context.journalBackpressure(), session.producers(), false))) {
+                        || route.mustWaitForJournal(storage.journalBackpressure(), session.producers(), false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");
         }
         for (ConsumerProxy consumer : session.consumers().snapshot()) {
@@ -51,7 +55,7 @@ final class SessionWaits {
                         "max-dispatch-rate " + rate + " of queue '" + consumer.queue().name() + "'");
             }
         }
-        BrokerJournal journal = context.journal();
+        BrokerJournal journal = storage.journal();
         if (route.isJournaled() && journal.syncWaitNanos() > SLOW_SYNC_NANOS) {
             waits.put(journal.isReplicated() ? WaitReason.REPLICATION : WaitReason.JOURNAL_SYNC, "");
         }
@@ -61,18 +65,20 @@ final class SessionWaits {
 
     /** The switch has no default, so a new reason does not compile until it has a holder. */
     private static String holder(ServerSession session, WaitReason reason) {
-        LoopContext context = session.context();
+        LoopTasks tasks = session.context().tasks();
+        LoopStorage storage = session.context().storage();
+        ResourceAlarmMonitor alarms = session.context().alarms();
         return switch (reason) {
             case HANDSHAKE -> "the login";
             case PENDING_REQUESTS -> "an earlier request of the same connection";
             case OUTPUT -> "the client, which does not read its socket";
-            case CONGESTION -> "the publishes in flight from event loop " + context.loop().index();
+            case CONGESTION -> "the publishes in flight from event loop " + storage.loop().index();
             case CONVERSION -> "the conversions of its virtual host, which use "
                     + session.host().share(Resource.CONVERSION_MEMORY).used() + " bytes of memory";
             case YIELDING ->
-                "the clients of event loop " + context.loop().index() + ", mostly " + context.time().largestHolder();
+                "the clients of event loop " + storage.loop().index() + ", mostly " + tasks.time().largestHolder();
             case JOURNAL_CAPACITY, JOURNAL_SYNC, ALARM ->
-                Objects.requireNonNullElse(context.alarms().reason(), "the disk of the journal");
+                Objects.requireNonNullElse(alarms.reason(), "the disk of the journal");
             case REPLICATION -> "the cluster's followers or the leader's disk";
             case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);
             case RATE_LIMIT -> "the producers of " + latestQueues(session);

@@ -7,7 +7,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -23,12 +23,12 @@ final class SpoolReader implements Callback<Message> {
 
     private static final Logger LOG = LoggerFactory.getLogger(SpoolReader.class);
 
-    private final LoopContext context;
+    private final LoopStorage storage;
     private final ArrayDeque<PublishSpool.Request> admitted = new ArrayDeque<>();
     private boolean busy;
 
-    SpoolReader(LoopContext context) {
-        this.context = context;
+    SpoolReader(LoopStorage storage) {
+        this.storage = storage;
     }
 
     void add(PublishSpool.Request request) {
@@ -40,7 +40,7 @@ final class SpoolReader implements Callback<Message> {
     }
 
     private void continueLater() {
-        context.loop().execute(this::next);
+        storage.loop().execute(this::next);
     }
 
     private void next() {
@@ -49,10 +49,10 @@ final class SpoolReader implements Callback<Message> {
         }
         if (admitted.isEmpty()) {
             busy = false;
-        } else if (context.journalBackpressure().isBehind()) {
-            context.journalBackpressure().awaitCapacity(this::continueLater, List.of(), this, false);
-        } else if (!context.crossLoop().congested(this::continueLater)) {
-            requireNonNull(admitted.element().batch()).load(context.bodies(), this);
+        } else if (storage.journalBackpressure().isBehind()) {
+            storage.journalBackpressure().awaitCapacity(this::continueLater, List.of(), this, false);
+        } else if (!storage.crossLoop().congested(this::continueLater)) {
+            requireNonNull(admitted.element().batch()).load(storage.bodies(), this);
         }
     }
 

@@ -2,11 +2,13 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.SlicedTask;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,13 +17,17 @@ import java.util.Map;
 @LoopOwned
 public final class AdmittedTransaction {
 
-    private final LoopContext here;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final CommitRequest request;
     private final TransactionBuffer buffer;
     private final List<PendingPublish> publishes;
 
     AdmittedTransaction(CommitRequest request) {
-        this.here = request.transaction().here();
+        this.storage = request.transaction().here().storage();
+        this.memory = request.transaction().here().memory();
+        this.counters = request.transaction().here().counters();
         this.request = request;
         this.buffer = request.buffer();
         this.publishes = request.all();
@@ -43,7 +49,7 @@ public final class AdmittedTransaction {
 
     /** Adds the work that is due once the queues have their batches. */
     public SlicedTask onHeld(SlicedTask task) {
-        return task.forEach(publishes, publish -> publish.onEnqueued(here));
+        return task.forEach(publishes, publish -> publish.onEnqueued(storage, memory, counters));
     }
 
     long journalBytes() {
@@ -62,20 +68,20 @@ public final class AdmittedTransaction {
     public void complete(boolean commit, SlicedTask task) {
         buffer.onCommitted(); // the queues own the records in either case
         if (commit) {
-            request.transferCapacity(here.loop());
-            task.forEach(publishes, publish -> publish.onCommitted(here));
+            request.transferCapacity(storage.loop());
+            task.forEach(publishes, publish -> publish.onCommitted(storage, memory, counters));
             task.forEach(publishes, this::recordDuplicateId);
         } else {
-            request.release(here.loop(), null);
+            request.release(storage.loop(), null);
         }
         task.then(() -> buffer.releaseReplies(commit)).then(buffer::releaseBodies);
     }
 
     private void recordDuplicateId(PendingPublish publish) {
         if (publish.duplicateId() instanceof DuplicateId id) {
-            here.duplicateIds().cacheFor(id).add(id, publish.isJournaled());
+            storage.duplicateIds().cacheFor(id).add(id, publish.isJournaled());
             if (publish.isJournaled()) {
-                here.journal().append(id);
+                storage.journal().append(id);
             }
         }
     }

@@ -12,17 +12,19 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.NetAdmissionRequest;
 import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RatePermit;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
@@ -53,7 +55,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     private final Map<QueueProxy, List<PendingPublish>> batches;
     private final List<PendingSettlement> acks;
     private final Callback<@Nullable Void> callback;
-    private final LoopContext here;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final Map<CapacityAccount, long[]> exchanges;
     private boolean passedAlarms;
 
@@ -64,7 +68,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             Map<CapacityAccount, long[]> exchanges) {
         super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
         this.transaction = transaction;
-        this.here = transaction.here();
+        this.storage = transaction.here().storage();
+        this.memory = transaction.here().memory();
+        this.counters = transaction.here().counters();
         this.buffer = buffer;
         this.all = all;
         this.batches = batches;
@@ -183,7 +189,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     /** A commit passes the alarms once, because a full policy may then change its messages. */
     @Override
     protected @Nullable BlockedReason blockingAlarm() {
-        BlockedReason alarm = passedAlarms || !here.alarms().isActive() || replacesWhatItConsumes()
+        BlockedReason alarm = passedAlarms || !memory.alarms().isActive() || replacesWhatItConsumes()
                 ? null
                 : transaction.session().blockCommit(
                         RoutingResult.of(targets()), all.stream().anyMatch(PendingPublish::isJournaled));
@@ -202,8 +208,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
      */
     private boolean replacesWhatItConsumes() {
         Predicate<QueueProxy> blocked =
-                each -> here.alarms().blocksAllProducers() || each.queue().alarm().blocksProducers()
-                        || (here.alarms().hasDiskShareAlarm() && each.queue().disk().isLimited());
+                each -> memory.alarms().blocksAllProducers() || each.queue().alarm().blocksProducers()
+                        || (memory.alarms().hasDiskShareAlarm() && each.queue().disk().isLimited());
         LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
                 .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
         LongSummaryStatistics removed = removedEntries().stream()
@@ -212,7 +218,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
                 .mapToLong(QueueEntry::windowBytes).summaryStatistics();
         // On a full disk the new messages cannot be paged out, so their size counts too.
         return removed.getCount() > 0 && added.getCount() <= removed.getCount()
-                && (!here.alarms().hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
+                && (!memory.alarms().hasAnyDiskAlarm() || added.getSum() <= removed.getSum());
     }
 
     /** An operator's move can relieve an overload, so it is not limited. */
@@ -232,7 +238,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected void onAdmitted() {
         for (QueueProxy target : targets()) {
             if (target.queue().kind().disposal() == QueueKind.Disposal.FORWARD && target.queue().isRemoved()) {
-                release(here.loop(), null);
+                release(storage.loop(), null);
                 onRejected(new BrokerError.Unavailable("the commit was blocked until its deferral queue expired"));
                 return;
             }
@@ -255,7 +261,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected void onBlockTimeout(CapacityAccount account) {
-        here.counters().increment(Counter.REFUSED_BY_POLICY);
+        counters.increment(Counter.REFUSED_BY_POLICY);
         account.recordRejected();
         onRejected(account.blockTimeoutError());
     }
@@ -279,9 +285,9 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onCancelled() {
         buffer.discard();
-        here.counters().add(Counter.DROPPED_UNCONFIRMED, all.size());
+        counters.add(Counter.DROPPED_UNCONFIRMED, all.size());
         // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
-        here.loop().execute(() -> callback.onFailure(CANCELLED));
+        storage.loop().execute(() -> callback.onFailure(CANCELLED));
     }
 
     /** A full queue with the drop policy receives none of the transaction's messages. */
@@ -289,7 +295,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected void onDropped(int target, CapacityAccount full) {
         QueueProxy queue = targets()[target];
         for (PendingPublish publish : requireNonNull(batches.remove(queue))) {
-            here.counters().increment(Counter.DROPPED_BY_POLICY);
+            counters.increment(Counter.DROPPED_BY_POLICY);
             full.recordDropped();
             drop(publish, queue::equals);
         }
@@ -301,7 +307,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     protected QueueProxy[] onDropped(CapacityAccount exchange) {
         for (PendingPublish publish : all) {
             if (publish.queuesIn(exchange) > 0) {
-                here.counters().increment(Counter.DROPPED_BY_POLICY);
+                counters.increment(Counter.DROPPED_BY_POLICY);
                 exchange.recordDropped();
                 drop(publish, target -> publish.countsAgainst(exchange, target));
             }
@@ -315,8 +321,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
         QueueProxy[] routed = publish.route().targets();
-        publish.removeTargets(full, here);
-        transaction.session().host().observer(here.loop()).onDropped(publish.historyId(), routed,
+        publish.removeTargets(full, storage, memory, counters);
+        transaction.session().host().observer(storage.loop()).onDropped(publish.historyId(), routed,
                 publish.route().targets());
     }
 
@@ -352,16 +358,16 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     void withdraw(Collection<QueueProxy> promised, BrokerError error) {
         for (QueueProxy proxy : promised) {
             List<CommittedMessage> messages = messagesFor(proxy);
-            proxy.run(here.loop(), () -> proxy.queue().withdraw(messages));
+            proxy.run(storage.loop(), () -> proxy.queue().withdraw(messages));
         }
-        release(here.loop(), null);
+        release(storage.loop(), null);
         onRejected(error);
     }
 
     /** Reserves space in each queue whose length limit rejects overflow. */
     private void reserveInQueues() {
         List<QueueProxy> reserved = new ArrayList<>();
-        Completion reservations = Completion.of(here.loop(), rejection -> {
+        Completion reservations = Completion.of(storage.loop(), rejection -> {
             if (rejection != null) {
                 withdraw(reserved, rejection);
             } else {
@@ -374,7 +380,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             }
             List<CommittedMessage> messages = messagesFor(proxy);
             reservations.addPending();
-            proxy.run(here.loop(), () -> {
+            proxy.run(storage.loop(), () -> {
                 BrokerError error = proxy.queue().promise(messages);
                 if (error != null) {
                     if (error instanceof BrokerError.LimitReached) {
@@ -383,7 +389,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
                     }
                     reservations.fail(proxy.home().loop(), error);
                 } else {
-                    proxy.home().loop().send(here.loop(), () -> reserved.add(proxy));
+                    proxy.home().loop().send(storage.loop(), () -> reserved.add(proxy));
                     reservations.succeed(proxy.home().loop());
                 }
             });

@@ -4,7 +4,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.eventloop.SlicedTask;
@@ -13,8 +14,10 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.List;
 import java.util.function.Consumer;
@@ -33,7 +36,10 @@ final class CommitTask implements Runnable {
 
     private final CommitRequest request;
     private final LocalTransaction.Owner session;
-    private final LoopContext here;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     /** Null unless an XA branch takes over before the commit record. */
     private final @Nullable Consumer<AdmittedTransaction> onAdmitted;
     private final List<PendingPublish> all;
@@ -54,28 +60,32 @@ final class CommitTask implements Runnable {
     CommitTask(CommitRequest request) {
         this.request = request;
         this.session = request.transaction().session();
-        this.here = request.transaction().here();
+        this.tasks = request.transaction().here().tasks();
+        this.storage = request.transaction().here().storage();
+        this.memory = request.transaction().here().memory();
+        this.counters = request.transaction().here().counters();
         this.onAdmitted = request.transaction().onAdmitted();
-        this.ids = new TransactionIds(here, session.host().name());
+        this.ids = new TransactionIds(storage, counters, session.host().name());
         this.all = request.all();
         this.acks = request.acks();
-        this.done = new Completion(here.loop()) {
+        this.done = new Completion(storage.loop()) {
             @Override
             protected void complete(@Nullable BrokerError rejection) {
-                new SlicedTask(here).forEach(all, publish -> publish.onEnqueued(here)).then(() -> {
-                    ids.release(true);
-                    request.buffer().releaseReplies(true);
-                    request.callback().onSuccess(null);
-                    request.buffer().releaseBodies();
-                }).start();
+                new SlicedTask(tasks).forEach(all, publish -> publish.onEnqueued(storage, memory, counters))
+                        .then(() -> {
+                            ids.release(true);
+                            request.buffer().releaseReplies(true);
+                            request.callback().onSuccess(null);
+                            request.buffer().releaseBodies();
+                        }).start();
             }
         };
     }
 
     void start() {
-        recordMillis = here.loop().currentTimeMillis();
+        recordMillis = storage.loop().currentTimeMillis();
         SlicedTask task = session.transactions().commits().forEach(all, this::claim);
-        task.repeat(() -> !rejected && !here.journalBackpressure().hasWaitingWrites() && appendNext());
+        task.repeat(() -> !rejected && !storage.journalBackpressure().hasWaitingWrites() && appendNext());
         if (onAdmitted == null) {
             acks.forEach(each -> task.forEach(each.deliveries(), delivery -> addToRecord(delivery, each.outcome())));
         }
@@ -93,9 +103,9 @@ final class CommitTask implements Runnable {
         if (rejected) {
             return;
         }
-        if (here.journalBackpressure().hasWaitingWrites()
+        if (storage.journalBackpressure().hasWaitingWrites()
                 && all.stream()
-                        .anyMatch(each -> each.route().mustWaitForJournal(here.journalBackpressure(), session,
+                        .anyMatch(each -> each.route().mustWaitForJournal(storage.journalBackpressure(), session,
                                 each.durable()))) {
             awaitJournal();
         } else if (append()) {
@@ -107,8 +117,8 @@ final class CommitTask implements Runnable {
 
     @Override
     public void run() {
-        if (onAdmitted == null && Math.abs(here.loop().currentTimeMillis() - recordMillis) > MAX_RECORD_AGE_MILLIS) {
-            recordMillis = here.loop().currentTimeMillis();
+        if (onAdmitted == null && Math.abs(storage.loop().currentTimeMillis() - recordMillis) > MAX_RECORD_AGE_MILLIS) {
+            recordMillis = storage.loop().currentTimeMillis();
             next = 0;
             published = new CommitRecord.Publishes();
             settled = new QueueUpdateRecord();
@@ -117,12 +127,12 @@ final class CommitTask implements Runnable {
         if (append()) {
             finish();
         } else if (!rejected) {
-            here.journalBackpressure().stillFull();
+            storage.journalBackpressure().stillFull();
         }
     }
 
     private void awaitJournal() {
-        here.journalBackpressure().awaitCapacity(this,
+        storage.journalBackpressure().awaitCapacity(this,
                 request.batches().keySet().stream().map(QueueProxy::queue).toList(),
                 session, true);
         request.buffer().onAbort(this::abort);
@@ -131,10 +141,10 @@ final class CommitTask implements Runnable {
     }
 
     private void abort(BrokerError error) {
-        here.journalBackpressure().cancel(this);
+        storage.journalBackpressure().cancel(this);
         reject(error);
-        here.onJournalCapacity();
-        here.alarms().refreshSessions();
+        storage.onJournalCapacity();
+        memory.alarms().refreshSessions();
     }
 
     private void finish() {
@@ -156,7 +166,7 @@ final class CommitTask implements Runnable {
 
     /** Journals the commit; returns false if the journal is full or the commit was rejected. */
     private boolean append() {
-        BrokerJournal journal = here.journal();
+        BrokerJournal journal = storage.journal();
         while (next < all.size()) {
             if (!appendNext()) {
                 return false;
@@ -182,7 +192,7 @@ final class CommitTask implements Runnable {
 
     /** Journals the next message; returns false if there is none or the journal is full. */
     private boolean appendNext() {
-        BrokerJournal journal = here.journal();
+        BrokerJournal journal = storage.journal();
         if (next == all.size() || !all.get(next).appendBody(journal)) {
             return false;
         }
@@ -217,8 +227,8 @@ final class CommitTask implements Runnable {
             request.buffer().onCommitted();
         }
         ids.onCommitted();
-        request.transferCapacity(here.loop());
-        task.forEach(all, publish -> publish.onCommitted(here));
+        request.transferCapacity(storage.loop());
+        task.forEach(all, publish -> publish.onCommitted(storage, memory, counters));
         for (int i = 0; i < request.targets().length; i++) {
             QueueProxy proxy = request.targets()[i];
             boolean reserved = request.isReserved(i);
@@ -239,7 +249,7 @@ final class CommitTask implements Runnable {
 
     private void enqueue(QueueProxy proxy, List<CommittedMessage> messages, boolean reserved) {
         done.addPending();
-        proxy.run(here.loop(), () -> {
+        proxy.run(storage.loop(), () -> {
             proxy.queue().enqueuePromised(messages, reserved);
             proxy.home().memory().holders().onEnqueued(proxy.queue());
             done.succeed(proxy.home().loop());
@@ -248,7 +258,7 @@ final class CommitTask implements Runnable {
 
     private void settle(Delivery delivery, Delivery.Outcome outcome) {
         if (outcome.isFinal() && isJournaled(delivery)) {
-            ((QueueEntry) delivery.origin()).settleCommitted(here.loop(), outcome);
+            ((QueueEntry) delivery.origin()).settleCommitted(storage.loop(), outcome);
             return;
         }
         if (outcome == Delivery.Outcome.REJECTED && delivery.origin() instanceof QueueEntry entry) {

@@ -104,7 +104,7 @@ public final class LocalTransaction implements Transaction {
         this.here = here;
         this.session = session;
         this.acknowledged = new UncommittedDeliveries(here.loop());
-        this.uncommitted = new TransactionBuffer(session, here);
+        this.uncommitted = new TransactionBuffer(session, here.tasks(), here.storage(), here.memory(), here.metrics());
         this.idleTimer = new TransactionIdleTimer(session, here.loop(), () -> {
             long millis = session.transactionTimeoutMillis();
             uncommitted.abort("idle milliseconds in a transaction", "limits.transaction-timeout", millis);
@@ -232,7 +232,7 @@ public final class LocalTransaction implements Transaction {
         idleTimer.stop();
         acknowledged.clear();
         TransactionBuffer ended = uncommitted;
-        uncommitted = new TransactionBuffer(session, here);
+        uncommitted = new TransactionBuffer(session, here.tasks(), here.storage(), here.memory(), here.metrics());
         settlements = new ArrayList<>();
         return ended;
     }

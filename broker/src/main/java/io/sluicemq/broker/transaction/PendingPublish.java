@@ -9,7 +9,7 @@ import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.eventloop.FanOutState;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
@@ -20,11 +20,13 @@ import io.sluicemq.broker.flow.RouteProbe;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.resource.capacity.BodyCharge;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -248,29 +250,29 @@ final class PendingPublish implements CommittedMessage {
     }
 
     /** Call before the queues receive the message. */
-    void onCommitted(LoopContext here) {
-        here.counters().add(Counter.PUBLISHED, route.size());
+    void onCommitted(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
+        counters.add(Counter.PUBLISHED, route.size());
         if (charge instanceof BodyCharge held) {
             held.retain(route.size());
         }
         if (message != null) {
             if (bodyPosition == BrokerJournal.NONE) {
-                message.published(here.loop().currentTimeMillis());
+                message.published(storage.loop().currentTimeMillis());
             }
             if (route.size() > 1) {
                 message.countReferences(new FanOutState(route.targets()));
-                here.memory().charge(memoryBytes);
+                memory.charge(memoryBytes);
             }
         }
     }
 
     /** Call once the queues have the message. Until then, compaction could not move its records. */
-    void onEnqueued(LoopContext here) {
+    void onEnqueued(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
         if (message == null && bodyPosition != BrokerJournal.NONE) {
-            here.journal().onMovable(bodyPosition);
+            storage.journal().onMovable(bodyPosition);
         }
         if (pagedLocation != PagedIndex.IN_MEMORY) {
-            here.journal().onMovable(PagedIndex.position(pagedLocation));
+            storage.journal().onMovable(PagedIndex.position(pagedLocation));
         }
     }
 
@@ -279,32 +281,35 @@ final class PendingPublish implements CommittedMessage {
     }
 
     /** Removes targets and releases their portions of the records. */
-    void removeTargets(Predicate<QueueProxy> removed, LoopContext here) {
-        Arrays.stream(route.targets()).filter(removed).forEach(target -> releasePortion(target, here));
+    void removeTargets(Predicate<QueueProxy> removed, LoopStorage storage, LoopMemoryTracker memory,
+            LoopCounters counters) {
+        Arrays.stream(route.targets()).filter(removed)
+                .forEach(target -> releasePortion(target, storage, memory, counters));
         route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
-        releaseUnusedTap(here);
+        releaseUnusedTap(storage, memory, counters);
     }
 
     /** Removes all targets and releases the records. */
-    void discard(LoopContext here) {
+    void discard(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
         for (QueueProxy target : route.targets()) {
-            releasePortion(target, here);
+            releasePortion(target, storage, memory, counters);
         }
         route = RoutingResult.EMPTY;
-        releaseUnusedTap(here);
+        releaseUnusedTap(storage, memory, counters);
     }
 
-    private void releaseUnusedTap(LoopContext here) {
+    private void releaseUnusedTap(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
         if (tap != null && !isJournaled()) {
-            releasePortion(tap, here);
+            releasePortion(tap, storage, memory, counters);
             tap = null;
         }
     }
 
-    private void releasePortion(QueueProxy target, LoopContext here) {
+    private void releasePortion(QueueProxy target, LoopStorage storage, LoopMemoryTracker memory,
+            LoopCounters counters) {
         boolean journaled = target.queue().isJournaled();
         if (location(journaled) >= 0) {
-            here.journal().releasePaged(PagedIndex.position(location(journaled)), portion(journaled));
+            storage.journal().releasePaged(PagedIndex.position(location(journaled)), portion(journaled));
         }
     }
 }

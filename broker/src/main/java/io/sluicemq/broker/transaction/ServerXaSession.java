@@ -180,7 +180,7 @@ public final class ServerXaSession implements XaSession {
                     branch.abort(XaResult.Code.XA_RBROLLBACK, "its client reconnected before it was prepared");
                 }
             } else if (durable) {
-                registry.home().whenDurable(() -> reply(callback).accept(false));
+                registry.home().storage().whenDurable(() -> reply(callback).accept(false));
             } else {
                 reply(callback).accept(false);
             }
@@ -239,7 +239,7 @@ public final class ServerXaSession implements XaSession {
         registry.execute(() -> {
             // A transaction manager discards its decision for a branch that is absent, so the absence must be durable.
             List<XaId> branches = registry.inDoubt(user);
-            registry.home().whenDurable(() -> reply(callback).accept(branches));
+            registry.home().storage().whenDurable(() -> reply(callback).accept(branches));
         });
     }
 

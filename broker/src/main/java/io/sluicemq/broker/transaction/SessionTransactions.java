@@ -3,9 +3,10 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Resource;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.resource.disk.ConnectionDiskState;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -16,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 public final class SessionTransactions {
 
     private final ConnectionDiskState disk;
-    private final LoopContext here;
+    private final LoopTasks tasks;
+    private final LoopMemoryTracker memory;
     private final Holder holder;
     private final Runnable onWithinShare;
     private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
@@ -25,8 +27,10 @@ public final class SessionTransactions {
     private long largeMemoryBytes;
 
     /** @param onWithinShare runs when a release ends {@link #exceedsMemoryShare} */
-    public SessionTransactions(LoopContext here, Holder holder, ConnectionDiskState disk, Runnable onWithinShare) {
-        this.here = here;
+    public SessionTransactions(LoopTasks tasks, LoopMemoryTracker memory, Holder holder, ConnectionDiskState disk,
+            Runnable onWithinShare) {
+        this.tasks = tasks;
+        this.memory = memory;
         this.holder = holder;
         this.disk = disk;
         this.onWithinShare = onWithinShare;
@@ -39,7 +43,7 @@ public final class SessionTransactions {
     /** Returns the task that applies the session's commits in order. */
     SlicedTask commits() {
         if (commits == null) {
-            commits = new SlicedTask(here);
+            commits = new SlicedTask(tasks);
         }
         return commits;
     }
@@ -59,8 +63,8 @@ public final class SessionTransactions {
         if (exceeded && !exceedsMemoryShare()) {
             onWithinShare.run();
         }
-        here.memory().budget().transactionBytes().add(deltaBytes);
-        here.memory().adjust(deltaBytes, largeDeltaBytes);
+        memory.budget().transactionBytes().add(deltaBytes);
+        memory.adjust(deltaBytes, largeDeltaBytes);
     }
 
     /** Returns the number of transactions that contain messages. */
@@ -79,8 +83,8 @@ public final class SessionTransactions {
 
     /** Returns whether a memory alarm is active and these transactions are among its largest holders. */
     public boolean exceedsMemoryShare() {
-        return here.alarms().hasMemoryAlarm() && memoryBytes > 0
-                && memoryBytes - largeMemoryBytes > here.memory().holders().transactionShareBytes(holder);
+        return memory.alarms().hasMemoryAlarm() && memoryBytes > 0
+                && memoryBytes - largeMemoryBytes > memory.holders().transactionShareBytes(holder);
     }
 
     /** Pages out the transactions that grew while more memory was available. */
@@ -95,12 +99,12 @@ public final class SessionTransactions {
 
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
     public void abortHolders() {
-        long significantBytes = here.memory().budget().limits().significantTransactionBytes();
+        long significantBytes = memory.budget().limits().significantTransactionBytes();
         boolean holdsMemory = exceedsMemoryShare()
-                || (here.alarms().hasMemoryAlarm()
-                        && here.memory().budget().transactionBytes().sum() > significantBytes);
+                || (memory.alarms().hasMemoryAlarm()
+                        && memory.budget().transactionBytes().sum() > significantBytes);
         for (TransactionBuffer buffer : List.copyOf(buffers)) {
-            if ((here.alarms().hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
+            if ((memory.alarms().hasDiskAlarm() || disk.mustDiscard()) && buffer.journalBytes() > 0) {
                 buffer.abort(Resource.DISK);
             } else if (holdsMemory) {
                 buffer.abort(Resource.MESSAGE_MEMORY);

@@ -11,10 +11,13 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.flow.AdmissionController;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.resource.memory.MemoryBudget;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
@@ -51,7 +54,10 @@ final class TransactionBuffer {
     private static final long MAX_QUEUE_ENTRIES = 2_000_000;
 
     private final LocalTransaction.Owner session;
-    private final LoopContext here;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopMetrics metrics;
     private List<PendingPublish> publishes = new ArrayList<>();
     private Map<QueueProxy, List<PendingPublish>> batches = new LinkedHashMap<>();
     private final List<Runnable> retained = new ArrayList<>(0);
@@ -78,18 +84,22 @@ final class TransactionBuffer {
     private boolean sealed;
     private @Nullable BrokerError failure;
 
-    TransactionBuffer(LocalTransaction.Owner session, LoopContext here) {
+    TransactionBuffer(LocalTransaction.Owner session, LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory,
+            LoopMetrics metrics) {
         this.session = session;
-        this.here = here;
+        this.tasks = tasks;
+        this.storage = storage;
+        this.memory = memory;
+        this.metrics = metrics;
     }
 
     void add(PendingPublish publish) {
         if (failure != null) {
-            here.counters().increment(Counter.REFUSED_BY_POLICY);
-            session.host().observer(here.loop()).onRefused(publish.historyId(), failure);
+            metrics.counters().increment(Counter.REFUSED_BY_POLICY);
+            session.host().observer(storage.loop()).onRefused(publish.historyId(), failure);
             return;
         }
-        publish.notifyStored(session.host().observer(here.loop()));
+        publish.notifyStored(session.host().observer(storage.loop()));
         publishes.add(publish);
         addToBatches(publish);
         queueEntries += publish.route().size();
@@ -98,7 +108,7 @@ final class TransactionBuffer {
         pageOutExcess();
         if (failure == null && !session.isAdmin() && isLarge(sizeBytes)
                 && session.transactions().disk().checkUnfinished(sizeBytes) instanceof BrokerError error) {
-            here.metrics().limitExceeded("transaction of " + session + " over the limit of its virtual host");
+            metrics.limitExceeded("transaction of " + session + " over the limit of its virtual host");
             fail(error);
         }
     }
@@ -186,7 +196,7 @@ final class TransactionBuffer {
         if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
             // A waiting write pauses the producer until the journal has caught up.
             awaitingJournal = true;
-            here.journalBackpressure().awaitCapacity(this::retryPageOut, List.of(), session, true);
+            storage.journalBackpressure().awaitCapacity(this::retryPageOut, List.of(), session, true);
         }
         updateInput();
     }
@@ -225,12 +235,12 @@ final class TransactionBuffer {
 
     private long maxResidentBytes() {
         return Math.min(
-                here.memory().budget().limits().residentTransactionBytes(),
-                here.memory().isTight() ? MAX_RESIDENT_BYTES_WHEN_TIGHT : MAX_RESIDENT_BYTES);
+                memory.budget().limits().residentTransactionBytes(),
+                memory.isTight() ? MAX_RESIDENT_BYTES_WHEN_TIGHT : MAX_RESIDENT_BYTES);
     }
 
     private boolean canPage() {
-        return !sealed && !here.alarms().hasDiskAlarm() && !session.transactions().disk().isLimited();
+        return !sealed && !memory.alarms().hasDiskAlarm() && !session.transactions().disk().isLimited();
     }
 
     /** Returns false if the rest must wait for journal capacity. */
@@ -238,16 +248,16 @@ final class TransactionBuffer {
         while (nextToPage < publishes.size() && canPage()) {
             PendingPublish publish = publishes.get(nextToPage);
             int bytes = publish.memoryBytes();
-            boolean fits = here.journal().fits(publish.residentMessage(), publish.route().size() + 1);
-            if (fits && !publish.pageOut(here.journal())) {
+            boolean fits = storage.journal().fits(publish.residentMessage(), publish.route().size() + 1);
+            if (fits && !publish.pageOut(storage.journal())) {
                 return false;
             }
             nextToPage++;
             pageableBytes -= publish.residentBytes();
             if (fits) {
                 addPagedBytes(Math.min(bytes, publish.sizeBytes()));
-                here.counters().increment(Counter.PAGED_OUT);
-                here.counters().add(Counter.PAGED_OUT_BYTES, bytes);
+                metrics.counters().increment(Counter.PAGED_OUT);
+                metrics.counters().add(Counter.PAGED_OUT_BYTES, bytes);
                 long remaining = PAGED_BYTES + (long) TARGET_BYTES * publish.route().size()
                         + (publish.historyId() == null ? 0 : OBSERVED_BYTES)
                         + (publish.duplicateId() == null ? 0 : DUPLICATE_ID_BYTES);
@@ -261,7 +271,7 @@ final class TransactionBuffer {
         awaitingJournal = !pageOut();
         updateInput();
         if (awaitingJournal) {
-            here.journalBackpressure().stillFull();
+            storage.journalBackpressure().stillFull();
         }
     }
 
@@ -274,7 +284,7 @@ final class TransactionBuffer {
             fail("queue entries in a transaction", "commit", MAX_QUEUE_ENTRIES);
             return;
         }
-        if (here.alarms().hasDiskShareAlarm() && session.transactions().disk().isLimited()
+        if (memory.alarms().hasDiskShareAlarm() && session.transactions().disk().isLimited()
                 && pageableBytes > MAX_RESIDENT_BYTES) {
             // The commit would write the rest beyond the connection's share.
             failOverloaded(Resource.DISK);
@@ -289,7 +299,7 @@ final class TransactionBuffer {
         } else if (unpageable > share().maxLimit()) {
             fail("bytes of memory in open transactions", "limits.message-memory", share().maxLimit());
         } else {
-            fail(here.metrics().overloaded(share(), "transaction of " + session));
+            fail(metrics.overloaded(share(), "transaction of " + session));
         }
     }
 
@@ -299,7 +309,7 @@ final class TransactionBuffer {
 
     /** Returns false if the transaction has ended, or its commit waits for something other than an alarm. */
     private boolean canAbort() {
-        return !sealed || (abortCommit != null && here.alarms().hasDiskAlarm());
+        return !sealed || (abortCommit != null && memory.alarms().hasDiskAlarm());
     }
 
     void abort(String resource, String setting, long limit) {
@@ -316,18 +326,18 @@ final class TransactionBuffer {
     }
 
     private void failOverloaded(Resource exhausted) {
-        here.metrics().limitExceeded("transaction of " + session + " during an alarm for " + exhausted.description());
+        metrics.limitExceeded("transaction of " + session + " during an alarm for " + exhausted.description());
         fail(new BrokerError.Overloaded(exhausted, share().holder()));
     }
 
     private void fail(String resource, String setting, long limit) {
-        here.metrics().limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
+        metrics.limitExceeded("transaction of " + session + " over the limit of " + limit + " " + resource);
         fail(new BrokerError.LimitReached(resource, setting, session.host().name(), limit));
     }
 
     void fail(BrokerError error) {
         failure = error;
-        here.counters().add(Counter.REFUSED_BY_POLICY, publishes.size());
+        metrics.counters().add(Counter.REFUSED_BY_POLICY, publishes.size());
         if (abortCommit == null) {
             discard();
         } else {
@@ -389,14 +399,14 @@ final class TransactionBuffer {
         releaseBodies();
         addPagedBytes(-pagedBytes);
         Iterator<PendingPublish> remaining = discarded.iterator();
-        new SlicedTask(here).add(max -> {
+        new SlicedTask(tasks).add(max -> {
             int count = 0;
             while (count < max && remaining.hasNext()) {
                 PendingPublish publish = remaining.next();
                 count += publish.route().size();
-                session.host().observer(here.loop()).onDiscarded(publish.historyId(),
+                session.host().observer(storage.loop()).onDiscarded(publish.historyId(),
                         "the transaction was rolled back");
-                publish.discard(here);
+                publish.discard(storage, memory, metrics.counters());
             }
             return count;
         }).then(this::releaseMemory).start();
@@ -405,7 +415,7 @@ final class TransactionBuffer {
     /** Releases the messages' memory; their records now belong to the queues. {@link #releaseReplies} must follow. */
     void onCommitted() {
         retained.forEach(Runnable::run);
-        replies.forEach(reply -> here.memory().charge(reply.memoryBytes()));
+        replies.forEach(reply -> memory.charge(reply.memoryBytes()));
         releaseMemory();
     }
 
@@ -415,7 +425,7 @@ final class TransactionBuffer {
             if (send) {
                 session.sendDirectReply(reply);
             }
-            here.memory().release(reply.memoryBytes());
+            memory.release(reply.memoryBytes());
         }
         replies.clear();
     }

@@ -14,11 +14,13 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.journal.XaRecord.State;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -56,7 +58,9 @@ final class XaBranch {
     private final String user;
 
     private final XaBranchRegistry registry;
-    private final LoopContext home;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopMetrics metrics;
     private final long number;
     private final long startedMillis;
     private final long startedNanos;
@@ -92,14 +96,16 @@ final class XaBranch {
 
     XaBranch(XaBranchRegistry registry, long number, XaId xid, String user, long startedMillis) {
         this.registry = registry;
-        this.home = registry.home();
-        this.timer = new OneShotTimer(home.loop());
+        this.storage = registry.home().storage();
+        this.memory = registry.home().memory();
+        this.metrics = registry.home().metrics();
+        this.timer = new OneShotTimer(storage.loop());
         this.number = number;
         this.xid = xid;
         this.user = user;
         this.startedMillis = startedMillis;
-        this.startedNanos = home.loop().nanoTime()
-                - TimeUnit.MILLISECONDS.toNanos(Math.max(0, home.loop().currentTimeMillis() - startedMillis));
+        this.startedNanos = storage.loop().nanoTime()
+                - TimeUnit.MILLISECONDS.toNanos(Math.max(0, storage.loop().currentTimeMillis() - startedMillis));
     }
 
     XaId xid() {
@@ -216,8 +222,8 @@ final class XaBranch {
         }
         failure = new XaResult(code, "branch " + xid + " was rolled back because " + reason, cause);
         if (code == Code.XA_RBTIMEOUT) {
-            home.counters().increment(Counter.XA_TIMEOUTS);
-            home.metrics().limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
+            metrics.counters().increment(Counter.XA_TIMEOUTS);
+            metrics.limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
         }
         timer.cancel();
         if (busy) {
@@ -246,7 +252,7 @@ final class XaBranch {
             reply.accept(invalid(onePhase ? "commit in one phase" : "prepare"));
         } else {
             busy = true;
-            Completion all = Completion.of(home.loop(), _ -> onHeld(onePhase, reply));
+            Completion all = Completion.of(storage.loop(), _ -> onHeld(onePhase, reply));
             if (registry.chargeReserve(user) instanceof BrokerError error) {
                 abort(error);
             } else {
@@ -263,17 +269,17 @@ final class XaBranch {
                 onePhase,
                 holdings -> registry.execute(() -> {
                     long bytes = add(holdings);
-                    home.reserve().acquire(registry.memory().holder().user(user),
+                    storage.reserve().acquire(registry.memory().holder().user(user),
                             ENTRY_RECORD_BYTES * (holdings.sends() + holdings.acknowledgements()));
                     messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
                         abort(registry.memoryLimitReached(user));
                     }
-                    all.succeed(home.loop());
+                    all.succeed(storage.loop());
                 }),
                 error -> registry.execute(() -> {
                     abort(error);
-                    all.succeed(home.loop());
+                    all.succeed(storage.loop());
                 })));
     }
 
@@ -306,7 +312,7 @@ final class XaBranch {
             decide(State.COMMITTED, () -> reply.accept(XaResult.OK));
         } else {
             write(State.PREPARED);
-            home.whenDurable(() -> endTransition(() -> reply.accept(XaResult.OK)));
+            storage.whenDurable(() -> endTransition(() -> reply.accept(XaResult.OK)));
         }
     }
 
@@ -321,9 +327,9 @@ final class XaBranch {
     /** Applies the outcome that a transaction manager or an operator chose. A rollback must follow {@link #abort}. */
     void complete(State outcome, Consumer<XaResult> reply) {
         if (state == State.PREPARED) {
-            home.counters().add(Counter.XA_HEURISTICS, outcome.isHeuristic() ? 1 : 0);
+            metrics.counters().add(Counter.XA_HEURISTICS, outcome.isHeuristic() ? 1 : 0);
             if (restored && directReplies > 0 && outcome.commits()) {
-                home.counters().add(Counter.DROPPED_REPLIES, directReplies);
+                metrics.counters().add(Counter.DROPPED_REPLIES, directReplies);
                 LogEvent.XA_REPLIES_DROPPED.log(LOG, "Dropped {} direct replies of branch {}: a restart disconnected"
                         + " their requesters", directReplies, xid);
             }
@@ -352,11 +358,11 @@ final class XaBranch {
     private void decide(State outcome, Runnable done) {
         busy = true;
         write(outcome);
-        home.whenAppended(() -> apply(outcome.commits(), () -> {
+        storage.whenAppended(() -> apply(outcome.commits(), () -> {
             if (outcome == State.COMMITTED) {
                 write(State.FORGOTTEN);
             }
-            home.whenDurable(() -> {
+            storage.whenDurable(() -> {
                 if (!outcome.isHeuristic()) {
                     remove();
                 }
@@ -380,7 +386,7 @@ final class XaBranch {
     /** Runs a task on each participant's loop, and {@code done} once its settlements have reached the queues. */
     private void onParticipants(Function<XaParticipant, SlicedTask> action, Runnable done) {
         List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
-        Completion all = Completion.of(home.loop(), _ -> done.run());
+        Completion all = Completion.of(storage.loop(), _ -> done.run());
         for (XaParticipant each : participants.keySet()) {
             all.addPending();
             each.loop().execute(() -> action.apply(each)
@@ -417,14 +423,14 @@ final class XaBranch {
         if (exemptFromLimit) {
             registry.memory().user(user).acquire(bytes);
         } else if (!registry.memory().user(user).tryAcquire(bytes)) {
-            home.metrics().limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
+            metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
             return false;
         }
         chargedBytes += bytes;
         long before = overheadBytes;
         overheadBytes = Math.max(0, chargedBytes - messageBytes);
-        home.memory().adjust(overheadBytes - before);
-        home.counters().add(Counter.XA_BYTES, bytes);
+        memory.adjust(overheadBytes - before);
+        metrics.counters().add(Counter.XA_BYTES, bytes);
         return true;
     }
 
@@ -432,11 +438,12 @@ final class XaBranch {
 
     private void write(State next) {
         setState(next);
-        home.journal().append(requireNonNull(toRecord()));
+        storage.journal().append(requireNonNull(toRecord()));
     }
 
     private void setState(State next) {
-        home.counters().add(Counter.XA_PREPARED, (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0));
+        metrics.counters().add(Counter.XA_PREPARED,
+                (next == State.PREPARED ? 1 : 0) - (state == State.PREPARED ? 1 : 0));
         state = next;
     }
 
@@ -469,7 +476,7 @@ final class XaBranch {
     }
 
     private long ageMillis() {
-        return TimeUnit.NANOSECONDS.toMillis(home.loop().nanoTime() - startedNanos);
+        return TimeUnit.NANOSECONDS.toMillis(storage.loop().nanoTime() - startedNanos);
     }
 
     XaBranchView view() {

@@ -129,19 +129,19 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     /** Charges a branch's start or prepare. Its outcome is never refused. */
     @Nullable
     BrokerError chargeReserve(String user) {
-        return home.reserve().tryAcquire(memory.holder().user(user),
+        return home.storage().reserve().tryAcquire(memory.holder().user(user),
                 () -> BRANCH_RECORD_BYTES + host.length() + user.length());
     }
 
     /** Returns false for a request that was recorded before. This loop appends the ID before the branch's records. */
     boolean record(DuplicateId request) {
         DuplicateId id = request.within(hostHash, 0);
-        var cache = home.duplicateIds().cacheFor(id);
+        var cache = home.storage().duplicateIds().cacheFor(id);
         if (cache.claim(id) != null) {
             return false;
         }
         cache.add(id, true);
-        home.journal().append(id);
+        home.storage().journal().append(id);
         cache.release(id, true);
         return true;
     }
@@ -222,9 +222,9 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             LoopContext there = contexts[index];
             all.addPending();
             here.send(there.loop(), () -> {
-                SlicedTask task = new SlicedTask(there);
+                SlicedTask task = new SlicedTask(there.tasks());
                 local.forEach(queue -> task.add(step.apply(queue)));
-                task.then(() -> there.whenAppended(() -> all.succeed(there.loop()))).start();
+                task.then(() -> there.storage().whenAppended(() -> all.succeed(there.loop()))).start();
             });
         });
         all.seal();

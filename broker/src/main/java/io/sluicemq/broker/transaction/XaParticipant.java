@@ -229,7 +229,7 @@ final class XaParticipant {
         Holdings holdings =
                 new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes(), result.directReplies());
         session.registry().onQueues(loop, batches.keySet(), hold,
-                () -> result.onHeld(new SlicedTask(session.here())).then(() -> held.accept(holdings)).start());
+                () -> result.onHeld(new SlicedTask(session.here().tasks())).then(() -> held.accept(holdings)).start());
     }
 
     /** Fails a prepare that waits for capacity. */
@@ -239,7 +239,7 @@ final class XaParticipant {
 
     /** Releases or transfers the capacity. The caller starts the task, which on commit settles the deliveries. */
     SlicedTask complete(boolean commit) {
-        SlicedTask task = new SlicedTask(session.here());
+        SlicedTask task = new SlicedTask(session.here().tasks());
         open = false;
         completed = true;
         adjustMemory(-workBytes - closedSessionBytes);
@@ -263,7 +263,7 @@ final class XaParticipant {
     /** Returns a task to start after a rollback, once the queues no longer hold the messages for this branch. */
     SlicedTask returnDeliveries() {
         List<Delivery> requeued = new ArrayList<>();
-        SlicedTask task = new SlicedTask(session.here());
+        SlicedTask task = new SlicedTask(session.here().tasks());
         task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.apply(prepared)));
         undoAcknowledgements.clear();
         int[] next = {0};

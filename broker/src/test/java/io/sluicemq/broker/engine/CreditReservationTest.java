@@ -73,7 +73,7 @@ class CreditReservationTest {
 
     private CapacityAccount account(String queue) {
         for (int i = 0; i < 2; i++) {
-            for (Queue each : broker.engine.context(i).queues()) {
+            for (Queue each : broker.engine.context(i).queues().all()) {
                 if (each.name().equals(queue)) {
                     return each.account();
                 }

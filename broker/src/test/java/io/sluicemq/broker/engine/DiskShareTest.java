@@ -474,7 +474,8 @@ class DiskShareTest {
         start(SETUP);
         TestProducer channel = new TestProducer(greedy.loop);
 
-        for (int i = 0; i < MESSAGES_PER_DISK && !broker.engine.context(0).journalBackpressure().hasWaitingWrites();
+        for (int i = 0;
+                i < MESSAGES_PER_DISK && !broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites();
                 i++) {
             greedy.loop.execute(() -> greedy.client.producers().publish(persistent("", "q", BODY), null, channel));
             greedy.loop.runIteration();
@@ -517,7 +518,7 @@ class DiskShareTest {
     void shouldDeleteAQueueWhenOtherRecordsHaveUsedUpTheReserve() {
         startOnAFullDisk(0);
         for (int index : List.of(0, 1)) {
-            BrokerJournal journal = broker.engine.context(index).journal();
+            BrokerJournal journal = broker.engine.context(index).storage().journal();
             while (!journal.hasBufferedRecords()) {
                 broker.loops.get(index).execute(() -> journal.append(new SessionRecord.Removed(99, "x".repeat(8))));
                 broker.settle();

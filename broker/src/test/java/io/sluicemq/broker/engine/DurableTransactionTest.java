@@ -182,7 +182,7 @@ class DurableTransactionTest {
         TestConsumer consumer = client.consumes("in", 0);
         broker.pauseDisk();
         RecordingCallback<Void> committed = commits(client, consumer, 20, "x".repeat(200));
-        assertThat(broker.engine.context(0).journalBackpressure().hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         for (int i = 0; i < 4; i++) {
             broker.workers.step("journal-writer");
         }

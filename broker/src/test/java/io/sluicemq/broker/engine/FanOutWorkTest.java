@@ -46,7 +46,7 @@ class FanOutWorkTest {
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         broker.settle();
         client.does(() -> publish(200));
-        Queue local = broker.engine.context(0).queues().iterator().next();
+        Queue local = broker.engine.context(0).queues().all().iterator().next();
         assertThat(local.gauges().ready()).isOne();
 
         broker.schedule = new SplittableRandom(1);

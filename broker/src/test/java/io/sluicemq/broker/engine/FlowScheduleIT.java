@@ -481,7 +481,7 @@ class FlowScheduleIT {
         private List<Queue> queues() {
             List<Queue> all = new ArrayList<>();
             for (int i = 0; i < loops.size(); i++) {
-                all.addAll(broker.engine.context(i).queues());
+                all.addAll(broker.engine.context(i).queues().all());
             }
             return all;
         }
@@ -630,7 +630,7 @@ class FlowScheduleIT {
             assertThat(counters.unsettledMessages()).as("unsettled").isZero();
             assertThat(counters.messageBytes()).as("message bytes, of which an empty queue keeps its paged index")
                     .isEqualTo(IntStream.range(0, loops.size()).boxed()
-                            .flatMap(i -> broker.engine.context(i).queues().stream())
+                            .flatMap(i -> broker.engine.context(i).queues().all().stream())
                             .mapToLong(queue -> queue.gauges().memoryBytes() - queue.gauges().residentBytes()).sum());
             for (CapacityAccount account : accounts) {
                 assertThat(account.usedBytes()).as("bytes left in %s", account).isZero();

@@ -143,7 +143,7 @@ class FullAddressTest {
 
     private Queue queue(String name) {
         return IntStream.range(0, 2).boxed()
-                .flatMap(i -> broker.engine.context(i).queues().stream())
+                .flatMap(i -> broker.engine.context(i).queues().all().stream())
                 .filter(each -> each.name().equals(name))
                 .findFirst()
                 .orElseThrow();

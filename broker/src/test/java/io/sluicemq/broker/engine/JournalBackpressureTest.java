@@ -55,7 +55,7 @@ class JournalBackpressureTest {
                 producer.publish(answers.size() % 3 == 0 ? message("", "q", text) : persistent("q", text), answer);
             }
         });
-        assertThat(broker.engine.context(0).journalBackpressure().hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         boolean[] congested = new boolean[1];
         int[] resumed = new int[1];
         producer.does(() -> congested[0] = producer.client.producers().congested(() -> resumed[0]++));
@@ -86,7 +86,7 @@ class JournalBackpressureTest {
             producer.client.producers().publish(message("", "t", "last"), null);
             producer.client.producers().publish(persistent("", "alone", "free"), null);
         });
-        assertThat(broker.engine.context(0).journalBackpressure().hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         broker.resumeDisk();
         List<String> expected = numbered("m", 50);
         expected.add("last");
@@ -101,7 +101,7 @@ class JournalBackpressureTest {
         broker.pauseDisk();
         producer.does(() -> numbered("m", 50)
                 .forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
-        assertThat(broker.engine.context(0).journalBackpressure().hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         assertThat(producer.publishesConfirmed(message("", "t", "now")).done).isTrue();
         assertThat(taker.consumes("t", 0).texts()).containsExactly("now");
         broker.resumeDisk();

@@ -18,7 +18,7 @@ class JournalReadLimitTest {
 
     private final JournaledTestBroker broker = JournaledTestBroker.open(
             new JournaledTestBroker.Setup(1, JournalOptions.defaults().withReads(1, 2, 64 << 10, 16 << 10)));
-    private final BrokerJournal journal = broker.engine.context(0).journal();
+    private final BrokerJournal journal = broker.engine.context(0).storage().journal();
     private final List<String> done = new ArrayList<>();
 
     @Test

@@ -261,12 +261,12 @@ final class JournaledTestBroker extends TestBroker {
     }
 
     Stream<Queue> queues() {
-        return IntStream.range(0, loops.size()).boxed().flatMap(i -> engine.context(i).queues().stream());
+        return IntStream.range(0, loops.size()).boxed().flatMap(i -> engine.context(i).queues().all().stream());
     }
 
     Queue queue(String name) {
         for (int i = 0; i < loops.size(); i++) {
-            for (Queue queue : engine.context(i).queues()) {
+            for (Queue queue : engine.context(i).queues().all()) {
                 if (queue.name().equals(name)) {
                     return queue;
                 }

@@ -108,7 +108,7 @@ class LargeTransactionTest {
         begin(SETUP);
         broker.pauseDisk();
         publish(true, 0);
-        assertThat(broker.engine.context(0).journalBackpressure().hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(0).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         broker.resumeDisk();
         assertThat(broker.messageBytes()).isLessThan(BUDGET / 4);
         commit().result();

@@ -150,7 +150,7 @@ class SlowConsumerSettingsResolverProperties {
             List<SlowConsumerSettings> found = new ArrayList<>();
             for (int i = 0; i < 2; i++) {
                 LoopContext context = broker.engine.context(i);
-                broker.loops.get(i).execute(() -> context.queues().stream()
+                broker.loops.get(i).execute(() -> context.queues().all().stream()
                         .filter(queue -> queue.name().equals(name))
                         .map(Queue::slowConsumerSettings)
                         .forEach(found::add));

@@ -37,7 +37,7 @@ class SlowSubscriptionTest {
         Runnable obeys = consumer.onTooSlow;
         consumer.onTooSlow = () -> {
             thereWhenTold[0] =
-                    at.broker.engine.context(0).queues().stream().anyMatch(each -> each.name().equals(queue));
+                    at.broker.engine.context(0).queues().all().stream().anyMatch(each -> each.name().equals(queue));
             obeys.run();
         };
         TestConsumer elsewhere = at.closingConsumer(at.client, other, 5);

@@ -231,7 +231,7 @@ class UnackedPagingTest {
         for (int i = 0; i < 32; i++) {
             client.publishes(numbered("dead", i, true));
         }
-        assertThat(broker.engine.context(1).journalBackpressure().hasWaitingWrites()).isTrue();
+        assertThat(broker.engine.context(1).storage().journalBackpressure().hasWaitingWrites()).isTrue();
         client.does(() -> client.client.producers().addBufferedBytes(BUDGET));
         long before = broker.messageBytes();
 

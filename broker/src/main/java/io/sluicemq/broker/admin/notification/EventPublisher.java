@@ -189,7 +189,7 @@ public final class EventPublisher implements EventSource.Subscribers {
         @Override
         protected void onAdmitted() {
             here.counters().increment(Counter.EVENTS_PUBLISHED);
-            targets()[0].enqueue(here, message(), BrokerJournal.NONE, 0, isReserved(0), null, null);
+            targets()[0].enqueue(here.storage(), message(), BrokerJournal.NONE, 0, isReserved(0), null, null);
         }
 
         @Override
@@ -231,7 +231,7 @@ public final class EventPublisher implements EventSource.Subscribers {
                             .map(each -> each.event(Kind.CONNECTION_OPENED, "")));
                 }
                 if (consumers) {
-                    replay(context, host, subscriber, context.queues().stream()
+                    replay(context, host, subscriber, context.queues().all().stream()
                             .filter(each -> each.account().virtualHost().equals(virtualHost))
                             .flatMap(each -> each.consumers().creationEvents())
                             .filter(each -> key.matches(requireNonNull(EventFormat.ACTIVEMQ.keyOf(each)))));

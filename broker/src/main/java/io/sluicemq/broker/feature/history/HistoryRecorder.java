@@ -12,14 +12,17 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.HistorySettings;
 import java.util.ArrayDeque;
@@ -65,7 +68,10 @@ final class HistoryRecorder implements PublishObserver {
     private static final long NO_GAP = Long.MAX_VALUE;
     private static final byte[] NO_HEADER = {};
 
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
+    private final LoopCounters counters;
     private final Supplier<MessageHistory.Catalog> catalog;
     private final Supplier<String> randomNames;
     private final OneShotTimer timer;
@@ -81,11 +87,15 @@ final class HistoryRecorder implements PublishObserver {
     private long nextNumber;
 
     HistoryRecorder(
-            LoopContext context, Supplier<MessageHistory.Catalog> catalog, Supplier<String> randomNames) {
-        this.context = context;
+            LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters,
+            Supplier<MessageHistory.Catalog> catalog, Supplier<String> randomNames) {
+        this.tasks = tasks;
+        this.storage = storage;
+        this.memory = memory;
+        this.counters = counters;
         this.catalog = catalog;
         this.randomNames = randomNames;
-        this.timer = new OneShotTimer(context.loop());
+        this.timer = new OneShotTimer(storage.loop());
     }
 
     /** Returns whether the virtual host has a history. */
@@ -133,7 +143,7 @@ final class HistoryRecorder implements PublishObserver {
 
     private HistoryId newId(HistorySettings history) {
         if (nextNumber == 0) {
-            nextNumber = DuplicateId.of(randomNames.get() + context.loop().currentTimeMillis()).low();
+            nextNumber = DuplicateId.of(randomNames.get() + storage.loop().currentTimeMillis()).low();
         }
         return new HistoryId(history.key(), nextNumber++, (short) 0);
     }
@@ -195,7 +205,7 @@ final class HistoryRecorder implements PublishObserver {
         }
         HistoryId id = requireNonNull(message.historyId());
         if (catalog.get().find(id.history()) instanceof MessageHistory history) {
-            bufferOf(history).add(id, context.loop().currentTimeMillis(), kind, message, texts);
+            bufferOf(history).add(id, storage.loop().currentTimeMillis(), kind, message, texts);
             if (id.hop() == 0 && exceedsChunkIndex(message, DISPLACING_INDEX_PART)) {
                 discardOldest(history.messages().queue(), 2L * message.bodyBytes());
             }
@@ -210,7 +220,7 @@ final class HistoryRecorder implements PublishObserver {
     /** Records that a message does not enter a queue, or any queue if the name is empty. */
     private void recordDiscard(@Nullable HistoryId id, String queue, String reason) {
         if (id != null) {
-            record(id, context.loop().currentTimeMillis(), HistoryEventKind.DISCARDED, queue, "", reason);
+            record(id, storage.loop().currentTimeMillis(), HistoryEventKind.DISCARDED, queue, "", reason);
         }
     }
 
@@ -241,7 +251,7 @@ final class HistoryRecorder implements PublishObserver {
     /** Each large body needs memory for its chunks' positions, with which a history must not raise the memory alarm. */
     private boolean exceedsChunkIndex(Message message, double part) {
         return message.chunks() != null
-                && context.memory().budget().chunkIndexBytes().sum() > part * context.memory().budget().budgetBytes();
+                && memory.budget().chunkIndexBytes().sum() > part * memory.budget().budgetBytes();
     }
 
     private static void discardOldest(Queue stream, long bytes) {
@@ -267,7 +277,7 @@ final class HistoryRecorder implements PublishObserver {
             }
         } else if (position != BrokerJournal.NONE) {
             add(stream, message, position, portion);
-        } else if (context.journal().isBacklogged() || !context.journal().fits(message, 1)
+        } else if (storage.journal().isBacklogged() || !storage.journal().fits(message, 1)
                 || !tryWrite(stream, message.withBodyOf(message).duplicateId(null))) {
             // A transient producer does not wait for the disk, so its records must not delay the confirms of others.
             onNotStored(requireNonNull(message.historyId()));
@@ -275,14 +285,14 @@ final class HistoryRecorder implements PublishObserver {
     }
 
     private void onNotStored(HistoryId id) {
-        context.counters().increment(Counter.MESSAGE_HISTORY_LOST);
-        record(id, context.loop().currentTimeMillis(), HistoryEventKind.NOT_STORED);
+        counters.increment(Counter.MESSAGE_HISTORY_LOST);
+        record(id, storage.loop().currentTimeMillis(), HistoryEventKind.NOT_STORED);
     }
 
     private boolean tryWrite(QueueProxy stream, Message message) {
-        long position = context.journal().append(message, new long[] {stream.queue().id()});
+        long position = storage.journal().append(message, new long[] {stream.queue().id()});
         if (position != BrokerJournal.NONE) {
-            add(stream, message, position, context.journal().lastPortion());
+            add(stream, message, position, storage.journal().lastPortion());
         }
         return position != BrokerJournal.NONE;
     }
@@ -290,9 +300,9 @@ final class HistoryRecorder implements PublishObserver {
     private void add(QueueProxy stream, Message message, long position, int portion) {
         List<CommittedMessage> reference =
                 List.of(new RecordReference(message.headerBytes(), message.bodyBytes(), position, portion));
-        context.crossLoop().onSent(stream.home().loop(), 0);
-        stream.run(context.loop(), () -> {
-            stream.home().crossLoop().onReceived(context.crossLoop(), 0);
+        storage.crossLoop().onSent(stream.home().loop(), 0);
+        stream.run(storage.loop(), () -> {
+            stream.home().storage().crossLoop().onReceived(storage.crossLoop(), 0);
             stream.queue().enqueueIgnoringLengthLimit(reference, false);
         });
     }
@@ -310,7 +320,7 @@ final class HistoryRecorder implements PublishObserver {
 
     /** Writes an event about a history itself. */
     void mark(MessageHistory history, HistoryEventKind kind) {
-        bufferOf(history).add(null, context.loop().currentTimeMillis(), kind, null);
+        bufferOf(history).add(null, storage.loop().currentTimeMillis(), kind, null);
         flush();
     }
 
@@ -333,14 +343,14 @@ final class HistoryRecorder implements PublishObserver {
     /** Charges the memory of waiting events, or returns false. */
     boolean tryCharge(int bytes) {
         boolean fits =
-                context.counters().get(Counter.MESSAGE_HISTORY_BUFFER_BYTES) + bufferedBytes / 4 < MAX_BUFFER_BYTES;
+                counters.get(Counter.MESSAGE_HISTORY_BUFFER_BYTES) + bufferedBytes / 4 < MAX_BUFFER_BYTES;
         release(fits ? -bytes : 0);
         return fits;
     }
 
     void release(int bytes) {
         bufferedBytes -= bytes;
-        context.counters().add(Counter.MESSAGE_HISTORY_BUFFER_BYTES, -bytes);
+        counters.add(Counter.MESSAGE_HISTORY_BUFFER_BYTES, -bytes);
     }
 
     /** Returns the mutable set of the tracers whose events wait for a journal read. */
@@ -360,14 +370,14 @@ final class HistoryRecorder implements PublishObserver {
 
     /** Reports, on this loop, whether all events so far have reached their streams. */
     void flushAll(Consumer<Boolean> then) {
-        Completion recorded = Completion.of(context.loop(), _ -> {
+        Completion recorded = Completion.of(storage.loop(), _ -> {
             flush();
             boolean complete = buffers.isEmpty();
-            context.afterAllLoops(() -> then.accept(complete));
+            tasks.afterAllLoops(() -> then.accept(complete));
         });
         for (QueueTracer each : backlogs) {
             recorded.addPending();
-            each.afterRecorded(() -> recorded.succeed(context.loop()));
+            each.afterRecorded(() -> recorded.succeed(storage.loop()));
         }
         recorded.seal();
     }
@@ -375,7 +385,7 @@ final class HistoryRecorder implements PublishObserver {
     /** The events of one history that are not in the journal yet. */
     private final class Buffer {
         private final QueueProxy stream;
-        private final int blockBytes = Math.min(BLOCK_BYTES, context.journal().maxChunkBytes());
+        private final int blockBytes = Math.min(BLOCK_BYTES, storage.journal().maxChunkBytes());
         private final ArrayDeque<Message> sealed = new ArrayDeque<>(2);
         private @Nullable EventBlockWriter open;
         private long lostSinceMillis = NO_GAP;
@@ -390,7 +400,7 @@ final class HistoryRecorder implements PublishObserver {
                 onLost(timeMillis);
             } else if (append(id, timeMillis, kind, sent, texts) >= blockBytes) {
                 seal();
-                context.loop().execute(this::write);
+                storage.loop().execute(this::write);
             }
         }
 
@@ -407,7 +417,7 @@ final class HistoryRecorder implements PublishObserver {
 
         void onLost(long timeMillis) {
             lostSinceMillis = Math.min(lostSinceMillis, timeMillis);
-            context.counters().increment(Counter.MESSAGE_HISTORY_LOST);
+            counters.increment(Counter.MESSAGE_HISTORY_LOST);
         }
 
         private void seal() {
@@ -421,7 +431,7 @@ final class HistoryRecorder implements PublishObserver {
         /** Returns whether all sealed blocks are written. */
         private boolean write() {
             while (sealed.poll() instanceof Message block) {
-                if (!context.journal().fits(block, 1)) {
+                if (!storage.journal().fits(block, 1)) {
                     onLost(block.publishedMillis());
                 } else if (!stream.queue().isRemoved() && !tryWrite(stream, block)) {
                     sealed.addFirst(block);
@@ -438,7 +448,7 @@ final class HistoryRecorder implements PublishObserver {
                 if (open == null && lostSinceMillis == NO_GAP) {
                     return true;
                 } else if (open == null) {
-                    append(null, context.loop().currentTimeMillis(), HistoryEventKind.GAP, null, "", "", "",
+                    append(null, storage.loop().currentTimeMillis(), HistoryEventKind.GAP, null, "", "", "",
                             Long.toString(lostSinceMillis));
                     lostSinceMillis = NO_GAP;
                 }

@@ -201,7 +201,7 @@ final class HistoryScanner {
         private final Iterator<Match> blocks;
         private final Consumer<EventBlockReader> visitor;
         private final LongConsumer then;
-        private final WorkScheduler scheduler = session.context().matching();
+        private final WorkScheduler scheduler = session.context().tasks().matching();
         private @Nullable EventBlockReader events;
         private long summary;
 

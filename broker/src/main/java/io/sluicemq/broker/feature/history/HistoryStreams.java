@@ -52,8 +52,11 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
 
     public HistoryStreams(VirtualHost host) {
         this.host = host;
-        this.recorders = host.home().loops().stream()
-                .map(loop -> new HistoryRecorder(host.queueHost(loop.index()).context(), catalog::get,
+        this.recorders = host.home().tasks().loops().stream()
+                .map(loop -> new HistoryRecorder(host.queueHost(loop.index()).context().tasks(),
+                        host.queueHost(loop.index()).context().storage(),
+                        host.queueHost(loop.index()).context().memory(),
+                        host.queueHost(loop.index()).context().counters(), catalog::get,
                         host.config().names()))
                 .toList();
         host.topologyListeners().add(this);
@@ -155,7 +158,7 @@ public final class HistoryStreams implements HostExtension, TopologyListener {
     /** Completes with whether the events of all loops have reached their streams. May be called from any thread. */
     CompletableFuture<Boolean> flush() {
         CompletableFuture<Boolean> all = CompletableFuture.completedFuture(true);
-        for (Loop loop : host.home().loops()) {
+        for (Loop loop : host.home().tasks().loops()) {
             CompletableFuture<Boolean> own = new CompletableFuture<>();
             loop.execute(() -> recorders.get(loop.index()).flushAll(own::complete));
             all = all.thenCombine(own, Boolean::logicalAnd);

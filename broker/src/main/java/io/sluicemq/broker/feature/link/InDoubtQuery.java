@@ -27,7 +27,7 @@ public record InDoubtQuery(
         }
         LoopContext context = contexts.get(index);
         here.send(context.loop(), () -> {
-            for (Queue queue : context.queues().stream().filter(Queue::hasBridges).toList()) {
+            for (Queue queue : context.queues().all().stream().filter(Queue::hasBridges).toList()) {
                 queue.bridges().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
             }
             visit(context.loop(), index + 1, found);

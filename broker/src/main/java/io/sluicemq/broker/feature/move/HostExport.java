@@ -7,12 +7,13 @@ import io.sluicemq.api.placement.VirtualHostSize;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.queue.index.IndexBlock;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalReadCallback;
@@ -42,7 +43,8 @@ final class HostExport implements VirtualHostStore.Export {
     private static final int POSITION_BYTES = 16;
 
     private final VirtualHost host;
-    private final LoopContext home;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
     /** Compaction may move the records during the export, so their segments must outlive them. */
     private final SegmentPin pin;
     private final CompletableFuture<VirtualHostSize> size = new CompletableFuture<>();
@@ -67,7 +69,8 @@ final class HostExport implements VirtualHostStore.Export {
 
     HostExport(VirtualHost host, Journal journal) {
         this.host = host;
-        this.home = host.home();
+        this.storage = host.home().storage();
+        this.memory = host.home().memory();
         this.pin = journal.pin((_, _) -> true);
         // If the freeze has ended, the snapshot reports that.
         var _ = host.freeze().whenIdle().thenCompose(_ -> host.stopExtensions())
@@ -85,7 +88,7 @@ final class HostExport implements VirtualHostStore.Export {
                 .thenCompose(first -> barrier()
                         .thenCompose(_ -> host.freeze().whenIdle())
                         .thenCompose(_ -> HostSnapshot.take(host, true))
-                        .thenCompose(second -> BatchedLoopQuery.query(home.loop(), () -> {
+                        .thenCompose(second -> BatchedLoopQuery.query(storage.loop(), () -> {
                             onSnapshot(first, second);
                             return second;
                         })))
@@ -101,7 +104,7 @@ final class HostExport implements VirtualHostStore.Export {
     }
 
     private void checkLimit(long bytes) {
-        if (bytes > home.memory().budget().budgetBytes()) {
+        if (bytes > memory.budget().budgetBytes()) {
             throw new IllegalStateException(
                     "the export needs " + bytes + " bytes, which is more than limits.message-memory");
         }
@@ -109,7 +112,7 @@ final class HostExport implements VirtualHostStore.Export {
 
     private void updateCharge(HostSnapshot contents) {
         long bytes = chunkBytes + contents.listed().heapBytes() + contents.cursor().heapBytes();
-        home.memory().adjustLater(bytes - chargedBytes);
+        memory.adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;
     }
 
@@ -117,8 +120,10 @@ final class HostExport implements VirtualHostStore.Export {
         return BatchedLoopQuery.concat(host.contexts(), context -> {
             CompletableFuture<List<Object>> done = new CompletableFuture<>();
             context.loop()
-                    .execute(() -> context.journalBackpressure().afterWaitingWrites(() -> context.afterSlicedTasks(
-                            () -> context.whenDurable(() -> context.afterAllLoops(() -> done.complete(List.of()))))));
+                    .execute(() -> context.storage().journalBackpressure()
+                            .afterWaitingWrites(() -> context.tasks().afterSlicedTasks(
+                                    () -> context.storage().whenDurable(
+                                            () -> context.tasks().afterAllLoops(() -> done.complete(List.of()))))));
             return done;
         });
     }
@@ -158,7 +163,7 @@ final class HostExport implements VirtualHostStore.Export {
     @Override
     public CompletableFuture<byte[]> next() {
         CompletableFuture<byte[]> result = new CompletableFuture<>();
-        home.loop().execute(() -> {
+        storage.loop().execute(() -> {
             request = result;
             piece.clear();
             fill();
@@ -227,7 +232,7 @@ final class HostExport implements VirtualHostStore.Export {
         if (!MessageRecord.isChunked(record) || sentBodies.contains(MessageRecord.sequenceId(record))) {
             return null;
         }
-        ChunkSequence body = home.journal().chunks().find(MessageRecord.sequenceId(record));
+        ChunkSequence body = storage.journal().chunks().find(MessageRecord.sequenceId(record));
         if (body == null || body.corruption() != null) {
             throw new IllegalStateException("cannot read the body of the message at position " + message.key());
         }
@@ -287,7 +292,7 @@ final class HostExport implements VirtualHostStore.Export {
     /** @param handler receives the first of the records, and returns whether the export can continue */
     private void read(long[] positions, BiPredicate<List<ByteBuffer>, @Nullable IOException> handler) {
         List<ByteBuffer> records = new ArrayList<>();
-        home.journal().read(positions, positions.length, new JournalReadCallback() {
+        storage.journal().read(positions, positions.length, new JournalReadCallback() {
             @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 records.add(CheckpointChunks.chunk(payload.remaining()).put(payload).flip());
@@ -296,7 +301,7 @@ final class HostExport implements VirtualHostStore.Export {
             @Override
             public void onComplete(int count, @Nullable IOException failure) {
                 if (handler.test(records, failure)) {
-                    home.loop().execute(HostExport.this::fill);
+                    storage.loop().execute(HostExport.this::fill);
                 } else {
                     request.completeExceptionally(new IllegalStateException(
                             "cannot read a message: " + (failure == null ? "invalid chunk" : failure.getMessage())));
@@ -314,14 +319,14 @@ final class HostExport implements VirtualHostStore.Export {
 
     @Override
     public void close() {
-        home.loop().execute(() -> {
+        storage.loop().execute(() -> {
             closed = true;
             if (snapshot != null) {
                 snapshot.largeBodies().values().forEach(ChunkSequence::release);
             }
             snapshot = null;
             pin.close();
-            home.memory().adjustLater(-chargedBytes);
+            memory.adjustLater(-chargedBytes);
             chargedBytes = 0;
         });
     }

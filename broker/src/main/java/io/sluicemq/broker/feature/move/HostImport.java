@@ -8,13 +8,14 @@ import io.sluicemq.base.BackgroundWorker;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.index.BlockContents;
 import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.Journal;
@@ -42,7 +43,8 @@ public final class HostImport implements VirtualHostStore.Import {
         CompletableFuture<Void> install(UUID secret, JournalReplayer state);
     }
 
-    private final LoopContext context;
+    private final LoopStorage storage;
+    private final LoopMemoryTracker memory;
     private final Journal journal;
     private final ConcurrentCounter queueIds;
     private final JournalReplayer state;
@@ -75,9 +77,11 @@ public final class HostImport implements VirtualHostStore.Import {
     private boolean closed;
 
     /** @param worker runs the steps whose duration grows with the size of the virtual host */
-    public HostImport(LoopContext context, Journal journal, ConcurrentCounter queueIds, JournalReplayer state,
+    public HostImport(LoopStorage storage, LoopMemoryTracker memory, Journal journal, ConcurrentCounter queueIds,
+            JournalReplayer state,
             BackgroundWorker worker, Installer installer) {
-        this.context = context;
+        this.storage = storage;
+        this.memory = memory;
         this.journal = journal;
         this.queueIds = queueIds;
         this.state = state;
@@ -86,13 +90,13 @@ public final class HostImport implements VirtualHostStore.Import {
         this.installer = installer;
         this.start = journal.end();
         this.pin = journal.pin((_, end) -> end > start);
-        context.loop().execute(() -> context.journalBackpressure().addCapacityListener(capacityListener));
+        storage.loop().execute(() -> storage.journalBackpressure().addCapacityListener(capacityListener));
     }
 
     @Override
     public CompletableFuture<Void> write(byte[] piece) {
         CompletableFuture<Void> result = new CompletableFuture<>();
-        context.loop().execute(() -> {
+        storage.loop().execute(() -> {
             request = result;
             input = ByteBuffer.wrap(piece);
             process();
@@ -122,7 +126,7 @@ public final class HostImport implements VirtualHostStore.Import {
             }
             // One piece per sync keeps the import from delaying the confirms of other virtual hosts.
             CompletableFuture<Void> written = request;
-            context.whenDurable(() -> written.complete(null));
+            storage.whenDurable(() -> written.complete(null));
         } catch (MalformedRecordException | RuntimeException e) {
             request.completeExceptionally(new IllegalStateException(e.getMessage(), e));
         }
@@ -211,16 +215,16 @@ public final class HostImport implements VirtualHostStore.Import {
 
     private void charge(long positionBytes) {
         long bytes = entryBytes + positionBytes;
-        if (bytes > context.memory().budget().budgetBytes() / 2) {
+        if (bytes > memory.budget().budgetBytes() / 2) {
             throw new IllegalStateException(
                     "the import needs " + bytes + " bytes, which is more than half of limits.message-memory");
         }
-        context.memory().adjustLater(bytes - chargedBytes);
+        memory.adjustLater(bytes - chargedBytes);
         chargedBytes = bytes;
     }
 
     private boolean appendBlock(long exported, ByteBuffer record) {
-        long position = context.journal().appendImported(JournalRecordType.INDEX_BLOCK, record);
+        long position = storage.journal().appendImported(JournalRecordType.INDEX_BLOCK, record);
         if (position == BrokerJournal.NONE) {
             return false;
         }
@@ -229,7 +233,7 @@ public final class HostImport implements VirtualHostStore.Import {
     }
 
     private boolean appendBody(long id, ByteBuffer bytes) {
-        BrokerJournal writer = context.journal();
+        BrokerJournal writer = storage.journal();
         while (bytes.hasRemaining()) {
             int length = Math.min(bytes.remaining(), writer.maxChunkBytes());
             ChunkSequence body =
@@ -238,14 +242,14 @@ public final class HostImport implements VirtualHostStore.Import {
                 return false;
             }
             int added = bodies.put(id, body) == null ? 1 : 0;
-            context.bodies().onIndexChanged(added, length, ChunkIndex.heapBytes(added, 1));
+            storage.bodies().onIndexChanged(added, length, ChunkIndex.heapBytes(added, 1));
             bytes.position(bytes.position() + length);
         }
         return true;
     }
 
     private boolean appendMessage(long exported, ByteBuffer record) {
-        long position = context.journal().appendImported(JournalRecordType.BODY, record);
+        long position = storage.journal().appendImported(JournalRecordType.BODY, record);
         if (position == BrokerJournal.NONE) {
             return false;
         }
@@ -258,7 +262,7 @@ public final class HostImport implements VirtualHostStore.Import {
 
     @Override
     public CompletableFuture<Void> finish() {
-        return BatchedLoopQuery.query(context.loop(), () -> {
+        return BatchedLoopQuery.query(storage.loop(), () -> {
             if (closed || !ended) {
                 throw new IllegalStateException("the export is incomplete");
             }
@@ -280,13 +284,13 @@ public final class HostImport implements VirtualHostStore.Import {
                     .filter(segment -> segment.end() > start)
                     .forEach(segment -> journal.onMovable(segment.start())));
         } finally {
-            context.loop().execute(this::release);
+            storage.loop().execute(this::release);
         }
     }
 
     @Override
     public void close() {
-        context.loop().execute(() -> {
+        storage.loop().execute(() -> {
             if (!closed) {
                 closed = true;
                 request.completeExceptionally(new IllegalStateException("the import has ended"));
@@ -296,12 +300,12 @@ public final class HostImport implements VirtualHostStore.Import {
     }
 
     private void release() {
-        context.journalBackpressure().removeCapacityListener(capacityListener);
+        storage.journalBackpressure().removeCapacityListener(capacityListener);
         bodies.values().forEach(ChunkSequence::release);
         pin.close();
         renumbering = null;
         positions = null;
-        context.memory().adjustLater(-chargedBytes);
-        context.journal().onUnpinned();
+        memory.adjustLater(-chargedBytes);
+        storage.journal().onUnpinned();
     }
 }

@@ -86,9 +86,9 @@ public final class HostPlacement implements HostExtension {
     private CompletableFuture<Void> record(Runnable change) {
         return BatchedLoopQuery.query(host.home().loop(), () -> {
             change.run();
-            host.home().journal().append(toRecord());
+            host.home().storage().journal().append(toRecord());
             VirtualHostCopy recorded = copy();
-            return VirtualHostDeletion.awaitDurable(host.home().loop(), host.home())
+            return VirtualHostDeletion.awaitDurable(host.home().loop(), host.home().storage())
                     .thenRun(() -> durableCopy.publish(recorded));
         }).thenCompose(durable -> durable);
     }

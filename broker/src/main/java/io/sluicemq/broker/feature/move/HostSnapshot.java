@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.placement.VirtualHostSize;
 import io.sluicemq.broker.checkpoint.CheckpointChunks;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.Queue;
@@ -89,8 +89,8 @@ final class HostSnapshot {
             boolean keepsContents) {
         HostSnapshot snapshot = new HostSnapshot(host, keepsContents);
         CompletableFuture<?> step = BatchedLoopQuery.query(host.home().loop(), snapshot::addTopology);
-        for (LoopContext context : host.contexts()) {
-            step = step.thenCompose(_ -> snapshot.new QueueCollector(context).start());
+        for (LoopStorage storage : host.storage()) {
+            step = step.thenCompose(_ -> snapshot.new QueueCollector(storage).start());
         }
         return step.thenApply(_ -> snapshot);
     }
@@ -114,7 +114,7 @@ final class HostSnapshot {
                 .filter(chunk -> chunk.get(0) != CheckpointChunkType.HIGHEST_QUEUE)
                 .forEach(this::add);
         if (keepsContents) {
-            CheckpointChunks.duplicateIds(host.home().duplicateIds().durableIds(host.name()), chunks::add);
+            CheckpointChunks.duplicateIds(host.home().storage().duplicateIds().durableIds(host.name()), chunks::add);
         }
         return this;
     }
@@ -167,7 +167,7 @@ final class HostSnapshot {
     }
 
     private final class QueueCollector {
-        private final LoopContext context;
+        private final LoopStorage storage;
         private final CompletableFuture<Void> done = new CompletableFuture<>();
         private final ArrayDeque<Queue> remaining = new ArrayDeque<>();
         private @Nullable QueueSnapshot current;
@@ -177,13 +177,13 @@ final class HostSnapshot {
         /** The blocks whose messages have yet to be counted and searched for large bodies. */
         private final ArrayDeque<IndexBlock> unread = new ArrayDeque<>();
 
-        QueueCollector(LoopContext context) {
-            this.context = context;
+        QueueCollector(LoopStorage storage) {
+            this.storage = storage;
         }
 
         CompletableFuture<Void> start() {
-            context.loop().execute(() -> {
-                remaining.addAll(host.queuesOn(context));
+            storage.loop().execute(() -> {
+                remaining.addAll(host.queuesOn(storage.loop()));
                 run();
             });
             return done;
@@ -206,7 +206,7 @@ final class HostSnapshot {
                     run();
                 }, done::completeExceptionally);
             } else if (!done.isDone()) {
-                context.loop().execute(this::run);
+                storage.loop().execute(this::run);
             }
         }
 
@@ -256,7 +256,7 @@ final class HostSnapshot {
         private void countRecord(long position, int portion) {
             messages++;
             bytes += portion;
-            if (context.journal().chunks().linkedTo(position) instanceof ChunkSequence body
+            if (storage.journal().chunks().linkedTo(position) instanceof ChunkSequence body
                     && largeBodies.put(body.id(), body) == null) {
                 bytes += body.length();
             }

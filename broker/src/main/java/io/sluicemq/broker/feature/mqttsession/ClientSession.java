@@ -5,7 +5,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Share;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.vavr.collection.HashMap;
 import java.util.ArrayList;
@@ -157,17 +157,17 @@ final class ClientSession {
         values.publish(values().put(name, value));
     }
 
-    void put(LoopContext here, String name, long value, long queueId, long position) {
+    void put(LoopStorage storage, String name, long value, long queueId, long position) {
         set(name, value);
-        append(here, new SessionRecord.Value(id, name, value, queueId, position));
+        append(storage, new SessionRecord.Value(id, name, value, queueId, position));
     }
 
-    void remove(LoopContext here, String name) {
+    void remove(LoopStorage storage, String name) {
         if (values().containsKey(name)) {
             memory.release(bytesOf(name));
             receivedIds -= name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
             values.publish(values().remove(name));
-            append(here, new SessionRecord.Removed(id, name));
+            append(storage, new SessionRecord.Removed(id, name));
         }
     }
 
@@ -175,17 +175,17 @@ final class ClientSession {
      * Journals a changed state. While the journal's reserve is low, the session stays stored as connected, so that
      * reconnects write nothing. A restart then begins its expiry anew, as for a client that was connected.
      */
-    void storeState(LoopContext here) {
+    void storeState(LoopStorage storage) {
         boolean outlivesState = storedState.closedMillis() == 0 && storedState.expiryMillis() >= state.expiryMillis();
-        if (!storedState.equals(state) && !(outlivesState && here.journal().isReserveLow())) {
+        if (!storedState.equals(state) && !(outlivesState && storage.journal().isReserveLow())) {
             storedState = state;
-            append(here, state);
+            append(storage, state);
         }
     }
 
-    void append(LoopContext here, SessionRecord record) {
+    void append(LoopStorage storage, SessionRecord record) {
         if (durable) {
-            here.journal().append(record);
+            storage.journal().append(record);
         }
     }
 

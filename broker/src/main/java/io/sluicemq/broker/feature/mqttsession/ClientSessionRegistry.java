@@ -124,7 +124,7 @@ public final class ClientSessionRegistry implements HostExtension {
             found.setHolder(request);
             setAbsent(found, false);
             update(found, found.state().with(request.expiryMillis(), 0));
-            host.home().whenDurable(() -> request.response().done(loop(), opened(found, true)));
+            host.home().storage().whenDurable(() -> request.response().done(loop(), opened(found, true)));
         } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
                 new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
                 request.response())) {
@@ -182,10 +182,11 @@ public final class ClientSessionRegistry implements HostExtension {
         }
         ClientSession session = add(state, request.expiryMillis() > 0);
         session.setHolder(request);
-        session.append(host.home(), state);
+        session.append(host.home().storage(), state);
         host.home().counters().increment(Counter.RESUMABLE_SESSIONS);
         Runnable respond = () -> request.response().done(loop(), opened(session, false));
-        deleteQueue(session.queue(), session.durable() || replaces ? () -> host.home().whenDurable(respond) : respond);
+        deleteQueue(session.queue(),
+                session.durable() || replaces ? () -> host.home().storage().whenDurable(respond) : respond);
     }
 
     private ClientSession add(State state, boolean durable) {
@@ -205,7 +206,7 @@ public final class ClientSessionRegistry implements HostExtension {
     private void update(ClientSession session, State state) {
         session.memory().acquire(bytesOf(state) - bytesOf(session.state()));
         session.setState(state);
-        session.storeState(host.home());
+        session.storeState(host.home().storage());
         schedule(session);
     }
 
@@ -365,8 +366,8 @@ public final class ClientSessionRegistry implements HostExtension {
         }).thenCompose(ended -> {
             CompletableFuture<Integer> result = new CompletableFuture<>();
             // The barrier lets the queues' loops finish their deletions.
-            loop().execute(() -> host.home().afterAllLoops(
-                    () -> host.home().whenDurable(() -> result.complete(ended.size()))));
+            loop().execute(() -> host.home().tasks().afterAllLoops(
+                    () -> host.home().storage().whenDurable(() -> result.complete(ended.size()))));
             return result;
         });
     }
@@ -391,7 +392,7 @@ public final class ClientSessionRegistry implements HostExtension {
             session.timer().cancel();
         }
         publishWill(session);
-        session.append(host.home(), new SessionRecord.Ended(session.id()));
+        session.append(host.home().storage(), new SessionRecord.Ended(session.id()));
         setAbsent(session, false);
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue(), () -> {});
@@ -436,7 +437,7 @@ public final class ClientSessionRegistry implements HostExtension {
     public void checkpoint(CheckpointSink out) {
         for (ClientSession session : sessions.values()) {
             if (session.durable()) {
-                session.storeState(host.home());
+                session.storeState(host.home().storage());
                 out.add(CheckpointChunkType.SESSION, session.storedState().encode());
                 session.values().forEach((name, value) -> out.add(CheckpointChunkType.SESSION,
                         new SessionRecord.Value(session.id(), name, value, 0, 0).encode()));

@@ -52,7 +52,7 @@ final class LengthReservation {
             all.seal();
         };
         if (route.filterCost(properties) > SlicedEvaluation.MAX_IMMEDIATE_COST) {
-            new SlicedEvaluation(properties, route.selectors()).start(session.context().matching(), requestAll);
+            new SlicedEvaluation(properties, route.selectors()).start(session.context().tasks().matching(), requestAll);
         } else {
             requestAll.run();
         }

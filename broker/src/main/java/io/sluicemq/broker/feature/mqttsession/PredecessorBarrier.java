@@ -88,7 +88,7 @@ final class PredecessorBarrier implements PublishBarrier {
 
     private Runnable listen(QueueProxy proxy) {
         // The round trip lets the last deferred message reach its queues on the other loops.
-        Runnable listener = () -> proxy.home().afterAllLoops(
+        Runnable listener = () -> proxy.home().tasks().afterAllLoops(
                 () -> proxy.home().loop().send(loop, () -> onDrained(proxy)));
         proxy.run(loop, () -> proxy.queue().whenEmpty(listener));
         return listener;

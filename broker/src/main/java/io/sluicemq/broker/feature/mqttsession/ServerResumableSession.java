@@ -18,12 +18,14 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.host.TopologyWriter;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.session.Authorizer;
@@ -49,7 +51,9 @@ final class ServerResumableSession implements ResumableSession {
     private final ClientSessionRegistry registry;
     private final Authorizer authorizer;
     private final VirtualHost host;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopMetrics metrics;
     private final ClientSession state;
     private final boolean resumed;
     /** For the next {@link #publishOnce}. */
@@ -60,7 +64,9 @@ final class ServerResumableSession implements ResumableSession {
         this.registry = registry;
         this.authorizer = session.authorizer();
         this.host = session.host();
-        this.context = session.context();
+        this.tasks = session.context().tasks();
+        this.storage = session.context().storage();
+        this.metrics = session.context().metrics();
         this.state = opened.session();
         this.resumed = opened.resumed();
     }
@@ -111,7 +117,7 @@ final class ServerResumableSession implements ResumableSession {
             callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, TOPIC_EXCHANGE));
             return;
         } else if (narrowed && !state.values().containsKey(NARROWED)) {
-            state.put(context, NARROWED, 0, 0, 0);
+            state.put(storage, NARROWED, 0, 0, 0);
         }
         Long stored = state.values().get(name).getOrNull();
         if (stored != null && stored == subscription.options()
@@ -133,7 +139,7 @@ final class ServerResumableSession implements ResumableSession {
                         QueueKind.SESSION),
                 keys.iterator(),
                 Callback.then(() -> {
-                    state.put(context, name, subscription.options(), 0, 0);
+                    state.put(storage, name, subscription.options(), 0, 0);
                     whenDurable(() -> callback.onSuccess(null));
                 }, error -> {
                     if (joins) {
@@ -151,7 +157,7 @@ final class ServerResumableSession implements ResumableSession {
         session.topology().declareAuthorized(queue, Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, keys.next()), Callback.of(_ -> {
                     if (keys.hasNext()) {
-                        context.loop().execute(() -> bindAll(queue, keys, callback));
+                        storage.loop().execute(() -> bindAll(queue, keys, callback));
                     } else {
                         callback.onSuccess(null);
                     }
@@ -163,13 +169,13 @@ final class ServerResumableSession implements ResumableSession {
         Set<String> needed = new HashSet<>();
         subscriptions().stream().filter(each -> each.group().isEmpty())
                 .forEach(each -> needed.addAll(bindingKeysOf(each)));
-        Completion all = Completion.of(context.loop(), _ -> whenDurable(done));
+        Completion all = Completion.of(storage.loop(), _ -> whenDurable(done));
         for (Binding binding : host.table().bindingsToQueue(state.queue())) {
             if (binding.source().equals(TOPIC_EXCHANGE) && !needed.contains(binding.routingKey())) {
                 all.addPending();
                 CrossLoopCallback<@Nullable Void> response =
-                        session.crossLoop(Callback.always(() -> all.succeed(context.loop())));
-                host.change(context.loop(), topology -> topology.unbind(session, binding.toSpec(), response));
+                        session.crossLoop(Callback.always(() -> all.succeed(storage.loop())));
+                host.change(storage.loop(), topology -> topology.unbind(session, binding.toSpec(), response));
             }
         }
         all.seal();
@@ -180,7 +186,7 @@ final class ServerResumableSession implements ResumableSession {
         String name = ClientSession.nameOf(subscription);
         String queue = queueOf(subscription);
         boolean existed = state.values().containsKey(name);
-        state.remove(context, name);
+        state.remove(storage, name);
         if (subscription.group().isEmpty() && state.values().containsKey(NARROWED)) {
             if (existed) {
                 removeStaleBindings(done); // several filters may need the same binding
@@ -190,7 +196,7 @@ final class ServerResumableSession implements ResumableSession {
             return;
         }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
-        host.change(context.loop(), topology -> {
+        host.change(storage.loop(), topology -> {
             if (subscription.group().isEmpty()) {
                 topology.unbind(
                         session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);
@@ -203,7 +209,7 @@ final class ServerResumableSession implements ResumableSession {
     }
 
     private void onHomeLoop(Runnable task) {
-        host.change(context.loop(), _ -> task.run());
+        host.change(storage.loop(), _ -> task.run());
     }
 
     // ---- values
@@ -211,11 +217,11 @@ final class ServerResumableSession implements ResumableSession {
     private @Nullable BrokerError checkCapacity(String name) {
         if (state.hasCapacityFor(name)) {
             return state.durable()
-                    ? context.reserve().tryAcquire(state.memory().parent().holder(),
+                    ? storage.reserve().tryAcquire(state.memory().parent().holder(),
                             () -> new SessionRecord.Value(state.id(), name, 0, 0, 0).encode().length)
                     : null;
         }
-        return context.metrics().overloaded(state.memory(), "session state of " + session.description());
+        return metrics.overloaded(state.memory(), "session state of " + session.description());
     }
 
     @Override
@@ -234,9 +240,9 @@ final class ServerResumableSession implements ResumableSession {
         } else if (stored == null && checkCapacity(PROTOCOL + name) instanceof BrokerError refusal) {
             return refusal;
         } else if (accepted != null && accepted.origin() instanceof QueueEntry entry && entry.isJournaled()) {
-            state.put(context, PROTOCOL + name, value, entry.queueId(), entry.position());
+            state.put(storage, PROTOCOL + name, value, entry.queueId(), entry.position());
         } else {
-            state.put(context, PROTOCOL + name, value, 0, 0);
+            state.put(storage, PROTOCOL + name, value, 0, 0);
         }
         if (accepted != null) {
             accepted.settle(Delivery.Outcome.ACCEPTED);
@@ -246,7 +252,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void putUnchecked(String name, long value) {
-        state.put(context, PROTOCOL + name, value, 0, 0);
+        state.put(storage, PROTOCOL + name, value, 0, 0);
     }
 
     @Override
@@ -256,13 +262,13 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void remove(String name) {
-        state.remove(context, PROTOCOL + name);
+        state.remove(storage, PROTOCOL + name);
     }
 
     @Override
     public void whenDurable(Runnable task) {
         if (state.durable()) {
-            context.whenDurable(task);
+            storage.whenDurable(task);
         } else {
             task.run();
         }
@@ -277,7 +283,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void release(int id) {
-        state.remove(context, SessionRecord.received(id));
+        state.remove(storage, SessionRecord.received(id));
     }
 
     @Override
@@ -287,7 +293,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void reserve(Message message, Callback<@Nullable Void> callback) {
-        reservation = new LengthReservation(context.loop(), message);
+        reservation = new LengthReservation(storage.loop(), message);
         reservation.request(session, Callback.of(callback::onSuccess, error -> {
             reservation = null;
             callback.onFailure(error);
@@ -306,7 +312,7 @@ final class ServerResumableSession implements ResumableSession {
         completion.addPending();
         if (id != NO_ID && checkCapacity(SessionRecord.received(id)) instanceof BrokerError refusal) {
             releaseReservation();
-            completion.fail(context.loop(), refusal);
+            completion.fail(storage.loop(), refusal);
             return PublishResult.UNROUTABLE;
         }
         Receipt receipt = new Receipt(id, reservation, completion);
@@ -325,7 +331,7 @@ final class ServerResumableSession implements ResumableSession {
         private boolean stored;
 
         Receipt(int id, @Nullable LengthReservation reserved, Completion completion) {
-            super(context.loop());
+            super(storage.loop());
             this.id = id;
             this.reserved = reserved;
             this.completion = completion;
@@ -362,12 +368,12 @@ final class ServerResumableSession implements ResumableSession {
             releaseReserved();
             if (error != null) {
                 release(id);
-                whenDurable(() -> completion.fail(context.loop(), error));
+                whenDurable(() -> completion.fail(storage.loop(), error));
             } else if (stored && !inRecord && id != NO_ID) {
-                state.put(context, SessionRecord.received(id), 0, 0, 0);
-                whenDurable(() -> completion.succeed(context.loop()));
+                state.put(storage, SessionRecord.received(id), 0, 0, 0);
+                whenDurable(() -> completion.succeed(storage.loop()));
             } else {
-                completion.succeed(context.loop());
+                completion.succeed(storage.loop());
             }
         }
     }
@@ -380,10 +386,10 @@ final class ServerResumableSession implements ResumableSession {
         Loop home = host.home().loop();
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
-        Runnable close = () -> context.loop().send(home, () -> {
+        Runnable close = () -> storage.loop().send(home, () -> {
             registry.close(state, expiryMillis, will);
-            home.send(context.loop(), done);
+            home.send(storage.loop(), done);
         });
-        context.loop().execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));
+        storage.loop().execute(() -> storage.whenAppended(() -> tasks.afterAllLoops(close)));
     }
 }

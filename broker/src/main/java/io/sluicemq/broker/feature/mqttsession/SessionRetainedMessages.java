@@ -53,9 +53,10 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
                 return;
             }
             // Each barrier lets a message that has reached one of the two queues reach the other.
-            subscriber.run(there, () -> subscriber.home().afterAllLoops(() -> {
+            subscriber.run(there, () -> subscriber.home().tasks().afterAllLoops(() -> {
                 long backlogEnd = subscriber.queue().nextSequence();
-                store.run(subscriber.home().loop(), () -> store.home().afterAllLoops(() -> start.accept(backlogEnd)));
+                store.run(subscriber.home().loop(),
+                        () -> store.home().tasks().afterAllLoops(() -> start.accept(backlogEnd)));
             }));
         }));
     }
@@ -83,9 +84,10 @@ record SessionRetainedMessages(ServerSession session) implements RetainedMessage
             }
             Callback<Batch> filtered = Callback.of(batch -> callback.onSuccess(readable(batch)), callback::onFailure);
             // A message that another loop routed before the subscription existed may still be in flight.
-            owner.session.runOn(store, filtered, (queue, response) -> store.home().afterAllLoops(() -> cursor.read(
-                    Callback.of(batch -> response.done(queue.loop(), batch),
-                            error -> response.failed(queue.loop(), error)))));
+            owner.session.runOn(store, filtered,
+                    (queue, response) -> store.home().tasks().afterAllLoops(() -> cursor.read(
+                            Callback.of(batch -> response.done(queue.loop(), batch),
+                                    error -> response.failed(queue.loop(), error)))));
         }
 
         private Batch readable(Batch batch) {

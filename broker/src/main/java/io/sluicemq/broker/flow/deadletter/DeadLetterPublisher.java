@@ -14,7 +14,9 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueues;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RecordReference;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -24,9 +26,11 @@ import io.sluicemq.broker.flow.MessageAdmissionRequest;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.IdentityHashMap;
@@ -56,7 +60,11 @@ public final class DeadLetterPublisher {
     private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route) {}
 
     private final RoutingView host;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopStorage storage;
+    private final LoopQueues queues;
+    private final LoopMemoryTracker memory;
+    private final LoopMetrics metrics;
     private final ArrayDeque<SourceMessage> pending = new ArrayDeque<>();
     private final DeadLetterRouter router;
     private final ArrayDeque<PendingJournalWrite> pendingWrites = new ArrayDeque<>();
@@ -76,13 +84,18 @@ public final class DeadLetterPublisher {
 
     /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
     public DeadLetterPublisher(
-            RoutingView host, LoopContext context, IntConsumer routeWatchers,
+            RoutingView host, LoopTasks tasks, LoopStorage storage, LoopQueues queues, LoopMemoryTracker memory,
+            LoopMetrics metrics, IntConsumer routeWatchers,
             BiPredicate<QueueSpec, String> createOnDemand) {
-        this.router = new DeadLetterRouter(host, context, routeWatchers, createOnDemand, this);
+        this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, this);
         this.host = host;
-        this.context = context;
+        this.tasks = tasks;
+        this.storage = storage;
+        this.queues = queues;
+        this.memory = memory;
+        this.metrics = metrics;
         this.admission = new AdmissionController(
-                host, context.loop(), context.counters(), context.memory(), context.metrics().blockedNanos(),
+                host, storage.loop(), metrics.counters(), memory, metrics.blockedNanos(),
                 ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
     }
 
@@ -191,9 +204,9 @@ public final class DeadLetterPublisher {
                 return;
             }
             pendingWrites.poll();
-            context.memory().release(next.request().message().memoryBytes());
+            memory.release(next.request().message().memoryBytes());
         }
-        for (Queue queue : context.queues().toArray(Queue[]::new)) {
+        for (Queue queue : queues.all().toArray(Queue[]::new)) {
             queue.onDeadLettersUnblocked();
         }
     }
@@ -202,8 +215,8 @@ public final class DeadLetterPublisher {
     void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
             @Nullable List<QueueProxy> promised) {
         for (QueueProxy target : targets) {
-            context.disk().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
-            context.memory().holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
+            storage.disk().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
+            memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
         }
         recordDeadLetter(source, deadLetter, targets);
         admission.submit(
@@ -212,12 +225,12 @@ public final class DeadLetterPublisher {
     }
 
     void recordDeadLetter(SourceMessage source, Message deadLetter, List<QueueProxy> targets) {
-        host.observer(context.loop()).onDeadLettered(
+        host.observer(storage.loop()).onDeadLettered(
                 source.queue(), source.message().historyId(), deadLetter, targets.toArray(QueueProxy[]::new));
     }
 
     void drop(SourceMessage source) {
-        context.counters().addDropped(RemovalReason.of(source.reason()));
+        metrics.counters().addDropped(RemovalReason.of(source.reason()));
         removeSource(source, source.charged());
     }
 
@@ -234,7 +247,7 @@ public final class DeadLetterPublisher {
 
         DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
                 @Nullable List<QueueProxy> promised) {
-            super(context.counters(), message, targets, MulticastAccounts.of(host, message));
+            super(metrics.counters(), message, targets, MulticastAccounts.of(host, message));
             this.source = source;
             this.promised = promised;
             this.uncharged = !source.charged();
@@ -319,22 +332,22 @@ public final class DeadLetterPublisher {
         @Override
         protected void onAdmitted() {
             QueueProxy[] targets = targets();
-            host.observer(context.loop()).onDropped(message().historyId(), routed(), targets);
+            host.observer(storage.loop()).onDropped(message().historyId(), routed(), targets);
             if (targets.length == 0) {
                 finish();
                 return;
             }
             // A deletion that unblocked this request is visible here, although the target may be on another loop.
             if (alwaysBlocks() && Arrays.stream(targets).anyMatch(target -> target.queue().isRemoved())) {
-                release(context.loop(), null);
+                release(storage.loop(), null);
                 router.reroute(abandon());
                 return;
             }
-            context.counters().add(Counter.DEAD_LETTERED,
+            metrics.counters().add(Counter.DEAD_LETTERED,
                     source.queue().kind().disposal() == QueueKind.Disposal.FORWARD ? 0 : 1);
             reserved = takeReserved();
             RoutingResult route = RoutingResult.of(targets);
-            route.fanOut(message(), 0, context.memory());
+            route.fanOut(message(), 0, memory);
             if (route.persistsAll()) {
                 message().makeDurable();
             }
@@ -343,7 +356,7 @@ public final class DeadLetterPublisher {
             if (follows || !enqueue(route)) {
                 pendingWrites.add(new PendingJournalWrite(this, route));
                 countBlockedBytes();
-                context.memory().charge(message().memoryBytes());
+                memory.charge(message().memoryBytes());
             }
         }
 
@@ -353,25 +366,25 @@ public final class DeadLetterPublisher {
             RoutingResult route = admitted.plus(host.lateSubscribers(message, routed()));
             long position = BrokerJournal.NONE;
             int portion = 0;
-            QueueProxy tap = host.observer(context.loop()).tapFor(message, route.size());
+            QueueProxy tap = host.observer(storage.loop()).tapFor(message, route.size());
             if (route.isJournaled(message.durable())) {
-                position = context.journal().append(message,
+                position = storage.journal().append(message,
                         RecordReference.queueIds(route.journaledIds(message.durable()), tap), source.removal());
                 if (position == BrokerJournal.NONE) {
                     return false;
                 }
-                portion = context.journal().lastPortion();
+                portion = storage.journal().lastPortion();
             } else {
-                message.published(context.loop().currentTimeMillis());
+                message.published(storage.loop().currentTimeMillis());
             }
-            host.observer(context.loop()).onStored(tap, message, position, portion);
-            route.fanOut(message, admitted.size(), context.memory());
+            host.observer(storage.loop()).onStored(tap, message, position, portion);
+            route.fanOut(message, admitted.size(), memory);
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
                 if (promised != null && i < reserved.length) {
-                    target.enqueuePromised(context, message, position, portion, reserved[i]);
+                    target.enqueuePromised(storage, message, position, portion, reserved[i]);
                 } else {
-                    target.enqueue(context, message, position, portion, i < reserved.length && reserved[i], null, null);
+                    target.enqueue(storage, message, position, portion, i < reserved.length && reserved[i], null, null);
                 }
             }
             finish();
@@ -392,7 +405,7 @@ public final class DeadLetterPublisher {
 
         /** Ends the request and returns its source for another attempt. */
         private SourceMessage abandon() {
-            HeldDeadLetters.withdraw(context.loop(), message(), requireNonNull(promised));
+            HeldDeadLetters.withdraw(storage.loop(), message(), requireNonNull(promised));
             SourceMessage kept = uncharged ? source.uncharged() : source;
             end();
             return kept;
@@ -414,7 +427,7 @@ public final class DeadLetterPublisher {
                 blockedBytes.remove(source.queue());
             }
             countedBytes = 0;
-            context.loop().atIterationEnd(source.queue()::onDeadLettersUnblocked);
+            storage.loop().atIterationEnd(source.queue()::onDeadLettersUnblocked);
         }
 
         @Override
@@ -423,8 +436,8 @@ public final class DeadLetterPublisher {
                 router.hold(abandon(), host.table(), "a message exceeds the size limit of its target address");
                 return;
             }
-            context.counters().addDropped(RemovalReason.of(source.reason()));
-            host.observer(context.loop()).onRefused(message().historyId(), error);
+            metrics.counters().addDropped(RemovalReason.of(source.reason()));
+            host.observer(storage.loop()).onRefused(message().historyId(), error);
             finish();
         }
 
@@ -445,7 +458,7 @@ public final class DeadLetterPublisher {
             return;
         }
         if (source.completion() != null) {
-            source.completion().succeed(context.loop());
+            source.completion().succeed(storage.loop());
         }
     }
 }

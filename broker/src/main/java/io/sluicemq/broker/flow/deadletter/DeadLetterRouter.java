@@ -13,11 +13,13 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WorkScheduler;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.RoutingView;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -55,7 +57,9 @@ final class DeadLetterRouter {
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
 
     private final RoutingView host;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopMemoryTracker memory;
+    private final LoopMetrics metrics;
     private final IntConsumer routeWatchers;
     /** Creates a missing target of a queue, or returns false if the broker does not create that one on demand. */
     private final BiPredicate<QueueSpec, String> createOnDemand;
@@ -69,11 +73,13 @@ final class DeadLetterRouter {
     private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     DeadLetterRouter(
-            RoutingView host, LoopContext context, IntConsumer routeWatchers,
+            RoutingView host, LoopTasks tasks, LoopMemoryTracker memory, LoopMetrics metrics, IntConsumer routeWatchers,
             BiPredicate<QueueSpec, String> createOnDemand, DeadLetterPublisher publisher) {
         this.createOnDemand = createOnDemand;
         this.host = host;
-        this.context = context;
+        this.tasks = tasks;
+        this.memory = memory;
+        this.metrics = metrics;
         this.routeWatchers = routeWatchers;
         this.publisher = publisher;
     }
@@ -140,7 +146,7 @@ final class DeadLetterRouter {
                         requireNonNull(options.deadLetterExchange(reason)),
                         routingKey == null ? message.routingKey() : routingKey,
                         routingKey == null ? message.extraKeys() : List.of(),
-                        DeadLetterEvents.of(source, context.loop().currentTimeMillis()));
+                        DeadLetterEvents.of(source, tasks.loop().currentTimeMillis()));
         MessageProperties properties = new MessageProperties(deadLetter);
         if (!route(queue, table, properties)) {
             hold(source, table, "routing exceeds the matching work limit");
@@ -173,7 +179,7 @@ final class DeadLetterRouter {
                 ? null
                 : message.format().annotate(message.header(), source.rejection().annotations().get());
         if (header == null || !message.format().isValidHeader(header)) {
-            context.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
+            metrics.counters().add(Counter.ANNOTATIONS_DROPPED, 1);
             return message;
         }
         return message.withHeader(header);
@@ -225,15 +231,15 @@ final class DeadLetterRouter {
             return true;
         } catch (MatchingLimitException e) {
             routes.clear();
-            context.metrics().limitExceeded("dead letter from " + source + " over the matching work limit");
+            metrics.limitExceeded("dead letter from " + source + " over the matching work limit");
             chargeWork(source, MessageFilter.MAX_COST);
             return false;
         }
     }
 
     private void chargeWork(Queue source, long work) {
-        if (work > MessageFilter.INLINE_COST && !context.matching().tryCharge(work) && yielding.add(source)) {
-            context.matching().defer(work, () -> {
+        if (work > MessageFilter.INLINE_COST && !tasks.matching().tryCharge(work) && yielding.add(source)) {
+            tasks.matching().defer(work, () -> {
                 yielding.remove(source);
                 if (held.containsKey(source)) {
                     held.get(source).drain();
@@ -255,7 +261,7 @@ final class DeadLetterRouter {
                     || !DeadLetterEvents.isCycle(target.name(), deadLetter.deaths())) {
                 targets.add(each);
             } else if (!atLeastOnce) {
-                context.counters().increment(Counter.DROPPED_IN_CYCLES);
+                metrics.counters().increment(Counter.DROPPED_IN_CYCLES);
             }
         }
         return targets;
@@ -286,7 +292,7 @@ final class DeadLetterRouter {
     private HeldDeadLetters heldOf(Queue queue, RoutingTable<QueueProxy> table) {
         return held.computeIfAbsent(queue, key -> {
             routeWatchers.accept(1);
-            return new HeldDeadLetters(queue, host, table, context, this);
+            return new HeldDeadLetters(queue, host, table, tasks, memory, this);
         });
     }
 
@@ -296,7 +302,7 @@ final class DeadLetterRouter {
     }
 
     void onHeld(Queue queue, String cause) {
-        LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, context.loop().nanoTime(), "Holding dead letters of {}: {}",
+        LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, tasks.loop().nanoTime(), "Holding dead letters of {}: {}",
                 queue, cause);
     }
 

@@ -3,11 +3,12 @@ package io.sluicemq.broker.flow.deadletter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.matching.SlicedEvaluation;
 import java.util.ArrayDeque;
@@ -27,7 +28,8 @@ final class HeldDeadLetters {
 
     private final Queue queue;
     private final RoutingView host;
-    private final LoopContext context;
+    private final LoopTasks tasks;
+    private final LoopMemoryTracker memory;
     private final DeadLetterRouter router;
     private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
     private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
@@ -45,7 +47,7 @@ final class HeldDeadLetters {
     private record CapacityWaiter(HeldDeadLetters source, Loop targetLoop) implements Runnable {
         @Override
         public void run() {
-            targetLoop.send(source.context.loop(), () -> {
+            targetLoop.send(source.tasks.loop(), () -> {
                 source.targetFull = false;
                 source.drain();
             });
@@ -53,12 +55,13 @@ final class HeldDeadLetters {
     }
 
     HeldDeadLetters(
-            Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopContext context,
+            Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopTasks tasks, LoopMemoryTracker memory,
             DeadLetterRouter router) {
         this.queue = queue;
         this.host = host;
         this.table = table;
-        this.context = context;
+        this.tasks = tasks;
+        this.memory = memory;
         this.router = router;
     }
 
@@ -86,13 +89,13 @@ final class HeldDeadLetters {
     private SourceMessage charge(SourceMessage source, long sign) {
         long delta = sign * (source.message().memoryBytes() + source.rejection().annotationBytes());
         bytes += delta;
-        context.memory().adjust(delta);
+        memory.adjust(delta);
         return source;
     }
 
     void scheduleRetry() {
         table = null;
-        context.loop().execute(this::drain);
+        tasks.loop().execute(this::drain);
     }
 
     /** Publishes as many messages as possible. */
@@ -110,7 +113,7 @@ final class HeldDeadLetters {
             draining = false;
         }
         if (size() < before) {
-            context.loop().atIterationEnd(queue::onDeadLettersUnblocked);
+            tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
         }
         if (size() == 0) {
             closed = true;
@@ -132,10 +135,10 @@ final class HeldDeadLetters {
     void evaluate(SourceMessage source, SlicedEvaluation evaluation, Runnable submit) {
         waiting.addFirst(charge(source, 1));
         evaluating = true;
-        evaluation.start(context.matching(), () -> {
+        evaluation.start(tasks.matching(), () -> {
             charge(waiting.removeFirst(), -1);
             submit.run();
-            context.loop().atIterationEnd(queue::onDeadLettersUnblocked);
+            tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
             evaluating = false;
             drain();
         });
@@ -152,7 +155,7 @@ final class HeldDeadLetters {
         if (index == targets.size()) {
             charge(waiting.removeFirst(), -1);
             submit.run();
-            context.loop().atIterationEnd(queue::onDeadLettersUnblocked);
+            tasks.loop().atIterationEnd(queue::onDeadLettersUnblocked);
             promising = false;
             drain();
             return;
@@ -161,22 +164,22 @@ final class HeldDeadLetters {
         Loop targetLoop = target.home().loop();
         Runnable request = () -> {
             if (target.queue().promise(List.of(new PromisedMessage(message))) == null) {
-                targetLoop.send(context.loop(), () -> promiseNext(message, targets, index + 1, submit));
+                targetLoop.send(tasks.loop(), () -> promiseNext(message, targets, index + 1, submit));
                 return;
             }
             target.queue().awaitCapacity(message.bodyBytes(), new CapacityWaiter(this, targetLoop));
-            targetLoop.send(context.loop(), () -> {
-                withdraw(context.loop(), message, targets.subList(0, index));
+            targetLoop.send(tasks.loop(), () -> {
+                withdraw(tasks.loop(), message, targets.subList(0, index));
                 router.onHeld(queue, "queue '" + target.queue().name() + "' is at its length limit");
                 targetFull = true;
                 promising = false;
                 drain();
             });
         };
-        if (index > 0 && targetLoop == context.loop()) {
+        if (index > 0 && targetLoop == tasks.loop()) {
             targetLoop.execute(request); // a direct call would recurse once per target
         } else {
-            target.run(context.loop(), request);
+            target.run(tasks.loop(), request);
         }
     }
 

@@ -10,10 +10,11 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.DuplicateIdCache;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -23,15 +24,17 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 public final class DuplicateDetector {
-    private final LoopContext context;
+    private final LoopStorage storage;
+    private final LoopCounters counters;
     private final String virtualHost;
 
     private int virtualHostHash;
     private @Nullable String lastAddress;
     private long lastAddressHash;
 
-    public DuplicateDetector(LoopContext context, String virtualHost) {
-        this.context = context;
+    public DuplicateDetector(LoopStorage storage, LoopCounters counters, String virtualHost) {
+        this.storage = storage;
+        this.counters = counters;
         this.virtualHost = virtualHost;
     }
 
@@ -74,23 +77,23 @@ public final class DuplicateDetector {
         if (completion != null) {
             completion.addPending();
         }
-        CompletableFuture<Boolean> original = context.duplicateIds().cacheFor(id).claim(id);
+        CompletableFuture<Boolean> original = storage.duplicateIds().cacheFor(id).claim(id);
         if (original == null) {
             return new FirstPublish(id, message, route, completion);
         }
-        context.counters().increment(Counter.DUPLICATES);
+        counters.increment(Counter.DUPLICATES);
         for (int i = 0; i < route.size(); i++) {
             if (reserved != null && reserved[i]) {
-                route.targets()[i].queue().account().release(context.loop(), message.sizeBytes(), 1);
+                route.targets()[i].queue().account().release(storage.loop(), message.sizeBytes(), 1);
             }
             if (message.charge() != null) {
-                message.charge().onRemoved(context.loop());
+                message.charge().onRemoved(storage.loop());
             }
         }
         if (completion != null) {
             var _ = original.thenAccept(
-                    stored -> context.loop()
-                            .execute(() -> completion.finish(context.loop(), stored ? null : originalRejected())));
+                    stored -> storage.loop()
+                            .execute(() -> completion.finish(storage.loop(), stored ? null : originalRejected())));
         }
         return null;
     }
@@ -112,9 +115,9 @@ public final class DuplicateDetector {
         private boolean promised;
 
         FirstPublish(DuplicateId id, Message message, RoutingResult route, @Nullable Completion completion) {
-            super(context.loop());
+            super(storage.loop());
             this.id = id;
-            this.cache = context.duplicateIds().cacheFor(id);
+            this.cache = storage.duplicateIds().cacheFor(id);
             this.completion = completion;
             this.durable = message.durable() && route.isJournaled();
             this.mayBeRejected = route.rejectsOverflow();
@@ -159,7 +162,7 @@ public final class DuplicateDetector {
             }
             cache.release(id, error == null);
             if (completion != null) {
-                completion.finish(context.loop(), error);
+                completion.finish(storage.loop(), error);
             }
         }
     }

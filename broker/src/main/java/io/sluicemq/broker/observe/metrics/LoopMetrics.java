@@ -57,6 +57,10 @@ public final class LoopMetrics {
         this.slowConsumers = new SlowConsumerReporter(loop, counters, events);
     }
 
+    public LoopCounters counters() {
+        return counters;
+    }
+
     public EventSource events() {
         return events;
     }

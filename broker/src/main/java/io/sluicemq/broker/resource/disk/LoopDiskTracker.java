@@ -4,7 +4,6 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueDiskState;
 import io.sluicemq.broker.queue.context.RetainedTopics;
@@ -34,13 +33,18 @@ public final class LoopDiskTracker {
         void onSharesChanged(boolean anyLimited);
     }
 
+    /** The loop's journal writer, which requests a sample at {@code duePosition} and pauses at {@code pausePosition}. */
+    public interface GrowthLimiter {
+        void limitGrowth(long duePosition, long pausePosition, Runnable onDue);
+    }
+
     /** Receives the holders that use space or are limited. */
     interface Report {
         void add(Holder holder, long messageBytes, boolean limited);
     }
 
     private final Loop loop;
-    private final BrokerJournal journal;
+    private final GrowthLimiter journal;
     private final Listener listener;
     private final Collection<Queue> queues;
     /** The queues that may have something in the journal. The marks of the others depend only on their users. */
@@ -55,7 +59,7 @@ public final class LoopDiskTracker {
     private boolean marksChanged;
     private boolean connectionsUseSpace;
 
-    public LoopDiskTracker(Loop loop, Collection<Queue> queues, BrokerJournal journal, Listener listener) {
+    public LoopDiskTracker(Loop loop, Collection<Queue> queues, GrowthLimiter journal, Listener listener) {
         this.loop = loop;
         this.queues = queues;
         this.journal = journal;
@@ -66,7 +70,7 @@ public final class LoopDiskTracker {
         return loop;
     }
 
-    BrokerJournal journal() {
+    GrowthLimiter journal() {
         return journal;
     }
 

@@ -54,11 +54,11 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         this.input = new InputBudget(loop, budget, counters);
     }
 
-    Loop loop() {
+    public Loop loop() {
         return loop;
     }
 
-    ResourceAlarmMonitor alarms() {
+    public ResourceAlarmMonitor alarms() {
         return alarms;
     }
 

@@ -46,7 +46,7 @@ public final class EngineInspector {
     public List<Queue> queues() {
         List<Queue> all = new ArrayList<>();
         for (int i = 0; i < engine.loops(); i++) {
-            all.addAll(engine.context(i).queues());
+            all.addAll(engine.context(i).queues().all());
         }
         return all;
     }
@@ -80,7 +80,7 @@ public final class EngineInspector {
 
     public boolean waitsForJournal() {
         for (int i = 0; i < engine.loops(); i++) {
-            if (engine.context(i).journalBackpressure().hasWaitingWrites()) {
+            if (engine.context(i).storage().journalBackpressure().hasWaitingWrites()) {
                 return true;
             }
         }

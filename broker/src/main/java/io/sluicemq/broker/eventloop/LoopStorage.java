@@ -1,0 +1,132 @@
+package io.sluicemq.broker.eventloop;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.DuplicateIdStore;
+import io.sluicemq.broker.journal.body.LoopBodyStore;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.resource.disk.JournalReserve;
+import io.sluicemq.broker.resource.disk.LoopDiskTracker;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import io.sluicemq.broker.resource.memory.ResourceAlarmMonitor;
+import io.sluicemq.store.JournalState;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** One event loop's access to the journal: its writer, its backpressure, and the reaction to the journal's state. */
+@LoopOwned
+public final class LoopStorage {
+
+    private final Loop loop;
+    private final BrokerJournal journal;
+    private final JournalBackpressure journalBackpressure;
+    private final CrossLoopBackpressure crossLoop;
+    private final LoopDiskTracker disk;
+    private final LoopBodyStore bodies;
+    private final DuplicateIdStore duplicateIds;
+    private final JournalReserve reserve;
+    private final LoopMemoryTracker memory;
+    private final ResourceAlarmMonitor alarms;
+
+    /** {@code duplicateIds} and {@code reserve} are shared by all loops. */
+    LoopStorage(LoopMemoryTracker memory, LoopQueues queues, LoopCounters counters, int loops,
+            DuplicateIdStore duplicateIds, JournalReserve reserve, Function<LoopStorage, BrokerJournal> journals) {
+        this.loop = memory.loop();
+        this.memory = memory;
+        this.alarms = memory.alarms();
+        this.duplicateIds = duplicateIds;
+        this.reserve = reserve;
+        this.journal = journals.apply(this);
+        this.disk = new LoopDiskTracker(loop, queues.all(), journal::limitGrowth, this::onDiskSharesChanged);
+        memory.onUsageChanged(disk::onUsageChanged);
+        this.bodies = new LoopBodyStore(loop, counters, memory, journal, this::whenDurable);
+        this.journalBackpressure = new JournalBackpressure(alarms);
+        this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
+    }
+
+    public Loop loop() {
+        return loop;
+    }
+
+    public BrokerJournal journal() {
+        return journal;
+    }
+
+    public JournalBackpressure journalBackpressure() {
+        return journalBackpressure;
+    }
+
+    public CrossLoopBackpressure crossLoop() {
+        return crossLoop;
+    }
+
+    public LoopDiskTracker disk() {
+        return disk;
+    }
+
+    public LoopBodyStore bodies() {
+        return bodies;
+    }
+
+    public DuplicateIdStore duplicateIds() {
+        return duplicateIds;
+    }
+
+    public JournalReserve reserve() {
+        return reserve;
+    }
+
+    /** Runs {@code task} when this loop's changes so far are durable. */
+    public void whenDurable(Runnable task) {
+        // The journal releases the initial count.
+        journal.awaitAll(new Completion(loop) {
+            @Override
+            protected void complete(@Nullable BrokerError error) {
+                task.run();
+            }
+        });
+    }
+
+    /** Runs {@code task} when the records that this loop has appended precede whatever any loop appends next. */
+    public void whenAppended(Runnable task) {
+        if (journal.hasBufferedRecords()) {
+            whenDurable(task);
+        } else {
+            task.run();
+        }
+    }
+
+    public void onJournalCapacity() {
+        journalBackpressure.retry();
+        memory.pageOuts().onJournalCapacity();
+        bodies.resumeWriters();
+        crossLoop.resumeIfCaughtUp();
+    }
+
+    private void onDiskSharesChanged(boolean anyLimited) {
+        if (anyLimited && !alarms.hasAnyDiskAlarm() && loop.index() == 0) {
+            memory.budget().logDiskHolders();
+        }
+        alarms.diskShareAlarm(anyLimited);
+        bodies.onDiskSharesChanged();
+        journalBackpressure.notifyListeners(); // queues may page out again
+    }
+
+    public void onJournalState(JournalState state) {
+        alarms.diskAlarm(state.kind() == JournalState.Kind.OPEN ? "" : state.reason(), state.isFinal());
+        if (state.kind() == JournalState.Kind.FULL && loop.index() == 0) {
+            memory.budget().logDiskHolders();
+        }
+        bodies.onJournalState(state);
+        journalBackpressure.releaseUnjournaled();
+        journalBackpressure.notifyListeners(); // an import must fail on a full disk, because it occupies the space
+        if (state.isFinal()) {
+            onJournalCapacity(); // capacity will never return, so let waiting operations fail
+        }
+        // The alarm now blocks paused producers instead; unlike a read pause, it lets acknowledgements through.
+        crossLoop.resumeIfCaughtUp();
+    }
+}
