@@ -21,20 +21,23 @@ import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.feature.link.queue.QueueBridges;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
-import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.resource.capacity.StoredMessageCharges;
+import io.sluicemq.broker.resource.container.MessageContainer;
+import io.sluicemq.broker.resource.container.PageOutBudget;
+import io.sluicemq.broker.resource.container.QueueAlarmState;
+import io.sluicemq.broker.resource.container.QueueDiskState;
+import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -53,7 +56,7 @@ import org.jspecify.annotations.Nullable;
  * with one consumer, or removed. After {@link #remove} the queue is empty.
  */
 @LoopOwned
-public final class Queue {
+public final class Queue implements MessageContainer {
 
     private final QueueDefinition definition;
     private final QueueCoordinator parts;
@@ -81,6 +84,7 @@ public final class Queue {
         return parts.consumerOperations();
     }
 
+    @Override
     public QueueGauges gauges() {
         return gauges;
     }
@@ -172,6 +176,7 @@ public final class Queue {
     }
 
     /** Returns this queue as a holder of resources, below the user who declared it. May be called on any loop. */
+    @Override
     public Holder holder() {
         return definition.holder();
     }
@@ -180,6 +185,7 @@ public final class Queue {
         return parts.loop();
     }
 
+    @Override
     public CapacityAccount account() {
         return parts.account();
     }
@@ -188,6 +194,7 @@ public final class Queue {
         return parts.journal();
     }
 
+    @Override
     public QueueKind kind() {
         return parts.kind();
     }
@@ -269,6 +276,7 @@ public final class Queue {
     }
 
     /** Returns whether the queue's virtual host is frozen. */
+    @Override
     public boolean isFrozen() {
         return parts.isFrozen();
     }
@@ -315,6 +323,7 @@ public final class Queue {
         limitMemory(parts.slowConsumers().limits().configured());
     }
 
+    @Override
     public boolean isRemoved() {
         return parts.isRemoved();
     }
@@ -325,16 +334,19 @@ public final class Queue {
     }
 
     /** May be called on any loop. */
+    @Override
     public QueueAlarmState alarm() {
         return alarm;
     }
 
     /** May be called on any loop. */
+    @Override
     public QueueDiskState disk() {
         return disk;
     }
 
     /** Returns null unless this is the queue of retained messages. May be called on any loop. */
+    @Override
     public @Nullable RetainedTopics retained() {
         return parts.store().retained();
     }
@@ -400,10 +412,12 @@ public final class Queue {
     }
 
     /** Pages out unacknowledged messages asynchronously, if too many are in memory. */
+    @Override
     public void trimUnacked() {
         parts.pager().trimUnacked();
     }
 
+    @Override
     public void onMemoryRecovered() {
         parts.loop().assertCurrent();
         if (!parts.isRemoved()) {
@@ -421,12 +435,19 @@ public final class Queue {
         }
     }
 
+    @Override
     public boolean needsPageOut() {
         return !parts.isRemoved() && (parts.pager().needsPageOut() || parts.scheduled().needsPageOut()
                 || parts.store().exceedsCacheLimit());
     }
 
+    @Override
+    public void requestPageOut() {
+        journal().requestPageOut();
+    }
+
     /** Pages out excess messages within the budget; returns whether it finished. */
+    @Override
     public boolean pageOut(PageOutBudget budget) {
         parts.loop().assertCurrent();
         if (parts.isRemoved()) {
@@ -486,6 +507,7 @@ public final class Queue {
     }
 
     /** See {@link QueueStore#shrink}. */
+    @Override
     public void shrink(long maxBytes) {
         parts.store().shrink(maxBytes);
     }

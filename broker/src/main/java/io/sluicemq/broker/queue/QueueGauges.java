@@ -8,12 +8,14 @@ import io.sluicemq.broker.observe.traffic.TrafficSeries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
+import io.sluicemq.broker.resource.container.MessageContainer;
+import java.util.Comparator;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The current numbers and sizes of a queue's messages. Call on the queue's loop. */
 @LoopOwned
-public final class QueueGauges {
+public final class QueueGauges implements MessageContainer.Usage {
 
     /**
      * A consumer's statistics at one point in time.
@@ -63,7 +65,7 @@ public final class QueueGauges {
         return queue.unacked().sizeBytes() - queue.redeliveries().sizeBytes();
     }
 
-    /** Returns the size of the unacknowledged messages, without the content that is paged out. */
+    @Override
     public long unsettledResidentBytes() {
         return queue.unacked().residentBytes();
     }
@@ -93,11 +95,12 @@ public final class QueueGauges {
         return queue.pager().resident();
     }
 
+    @Override
     public long residentBytes() {
         return queue.pager().residentBytes();
     }
 
-    /** Returns the memory used by messages and indexes. A message shared with other queues counts in full. */
+    @Override
     public long memoryBytes() {
         return residentBytes() + queue.unacked().residentBytes() + queue.scheduled().memoryBytes()
                 + queue.pager().indexBytes() + queue.store().cacheBytes()
@@ -105,6 +108,7 @@ public final class QueueGauges {
     }
 
     /** Returns the size of the presettled deliveries that have not reached their sockets. Visits every consumer. */
+    @Override
     public long presettledBytes() {
         long bytes = 0;
         for (QueueConsumer consumer : queue.consumers().all()) {
@@ -180,5 +184,18 @@ public final class QueueGauges {
     /** Returns null if the queue has never changed. */
     public @Nullable TrafficSeries traffic() {
         return queue.traffic();
+    }
+
+    @Override
+    public String describe() {
+        List<ConsumerSample> consumers = consumers();
+        String unacknowledged = consumers.stream()
+                .filter(each -> each.unsettledMessages() > 0)
+                .max(Comparator.comparingInt(ConsumerSample::unsettledMessages))
+                .map(each -> ", consumer '" + each.tag() + "' of " + each.client() + " holds "
+                        + each.unsettledMessages())
+                .orElse("");
+        return ready() + " ready, " + delayed() + " scheduled, " + unsettled()
+                + " unacknowledged, consumers: " + consumers.size() + unacknowledged;
     }
 }

@@ -2,11 +2,11 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import org.jspecify.annotations.Nullable;
 

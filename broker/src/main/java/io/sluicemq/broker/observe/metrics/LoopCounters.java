@@ -2,8 +2,6 @@ package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.broker.queue.context.QueueCounters;
-import io.sluicemq.broker.queue.pending.RemovalCounts;
 import java.util.EnumMap;
 import java.util.Map;
 

@@ -16,7 +16,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.traffic.TrafficRecorder;
-import io.sluicemq.broker.queue.pending.RateMeter;
 import java.util.HashMap;
 import java.util.Map;
 

@@ -8,9 +8,6 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.observe.event.EventSource;
-import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.Locale;
 import java.util.Map;
@@ -79,7 +76,7 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
     }
 
     @Override
-    public void onRingDrops(QueueState queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+    public void onRingDrops(String queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
             long shortfallBytes) {
         LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG, cycled, loop.nanoTime(),
                 "Dropped oldest messages from full {}: {} messages, {} bytes in {} ms; avoiding this needs"

@@ -8,8 +8,10 @@ import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.observe.event.EventSource;
+import io.sluicemq.broker.observe.metrics.QueueCounters;
 import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
+import io.sluicemq.broker.resource.memory.QueueMemoryAccounting;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 

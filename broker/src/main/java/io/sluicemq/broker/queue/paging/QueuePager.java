@@ -15,6 +15,7 @@ import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.capacity.Charges;
 import io.sluicemq.broker.resource.capacity.ResidentUsage;
+import io.sluicemq.broker.resource.container.PageOutBudget;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -3,11 +3,12 @@ package io.sluicemq.broker.queue.paging;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.context.QueueJournal;
-import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.resource.container.PageOutBudget;
+import io.sluicemq.broker.resource.memory.QueueMemoryAccounting;
 
 /**
  * Pages out a queue's unacknowledged messages, oldest first, once they have reached their consumer's socket. It starts

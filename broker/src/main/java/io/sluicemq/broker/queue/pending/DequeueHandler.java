@@ -10,6 +10,7 @@ import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
+import io.sluicemq.broker.observe.metrics.RemovalCounts;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.settings.options.QueueOptions;

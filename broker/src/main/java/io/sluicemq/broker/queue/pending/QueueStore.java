@@ -11,11 +11,11 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
-import io.sluicemq.broker.queue.context.RetainedTopics;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import org.jspecify.annotations.Nullable;
 

@@ -2,10 +2,12 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.observe.metrics.SlowConsumerEvent;
+import io.sluicemq.broker.observe.metrics.SlowConsumerEvent.Action;
+import io.sluicemq.broker.observe.metrics.SlowConsumerEvent.EndReason;
+import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

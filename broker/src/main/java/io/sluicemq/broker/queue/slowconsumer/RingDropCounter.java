@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
 
@@ -29,7 +30,7 @@ final class RingDropCounter {
     void report(QueueState queue, SlowConsumerListener listener, long nowNanos, long intervalNanos) {
         if (messages > 0 && nowNanos - sinceNanos >= intervalNanos) {
             long sinceMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - sinceNanos);
-            listener.onRingDrops(queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);
+            listener.onRingDrops(queue.toString(), messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);
             messages = 0;
             bytes = 0;
         }

@@ -4,9 +4,9 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueDiskState;
-import io.sluicemq.broker.queue.context.RetainedTopics;
+import io.sluicemq.broker.resource.container.MessageContainer;
+import io.sluicemq.broker.resource.container.QueueDiskState;
+import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.store.JournalSpace;
 import java.util.Collection;
 import java.util.HashMap;
@@ -46,20 +46,21 @@ public final class LoopDiskTracker {
     private final Loop loop;
     private final GrowthLimiter journal;
     private final Listener listener;
-    private final Collection<Queue> queues;
+    private final Collection<? extends MessageContainer> queues;
     /** The queues that may have something in the journal. The marks of the others depend only on their users. */
-    private final Set<Queue> tracked = new LinkedHashSet<>();
+    private final Set<MessageContainer> tracked = new LinkedHashSet<>();
     private final Set<ConnectionDiskState> connections = new LinkedHashSet<>();
     /** Closed connections whose XA branches still have messages in the journal. */
     private final Set<ConnectionDiskState> closed = new LinkedHashSet<>();
-    private final Map<Queue, DeadLettered> deadLettered = new HashMap<>();
+    private final Map<MessageContainer, DeadLettered> deadLettered = new HashMap<>();
     private DiskShares shares = new DiskShares(0, new JournalSpace.Usage(0, 0), new DiskShares.Sample());
     private Runnable onChanged = () -> {};
     private boolean sampleRequested;
     private boolean marksChanged;
     private boolean connectionsUseSpace;
 
-    public LoopDiskTracker(Loop loop, Collection<Queue> queues, GrowthLimiter journal, Listener listener) {
+    public LoopDiskTracker(Loop loop, Collection<? extends MessageContainer> queues, GrowthLimiter journal,
+            Listener listener) {
         this.loop = loop;
         this.queues = queues;
         this.journal = journal;
@@ -99,14 +100,14 @@ public final class LoopDiskTracker {
     }
 
     /** Includes a queue in the samples until it has nothing in the journal. */
-    public void track(Queue queue) {
+    public void track(MessageContainer queue) {
         if (!queue.isRemoved() && tracked.add(queue)) {
             requestSample();
         }
     }
 
     /** Estimates the message bytes that a queue can add until it reaches its share; -1 if the disk has no limit. */
-    public long remainingBytes(Queue queue) {
+    public long remainingBytes(MessageContainer queue) {
         return shares.capacityBytes() == 0 ? -1 : shares.remainingMessageBytes(queue.holder(), storedBytes(queue));
     }
 
@@ -131,12 +132,12 @@ public final class LoopDiskTracker {
     }
 
     /** A user at its limit must not gain space by declaring another queue. */
-    public void add(Queue queue) {
+    public void add(MessageContainer queue) {
         onMarked(mark(queue, (_, _, _) -> {}));
     }
 
     /** Unblocks the producers of a deleted queue. */
-    public void remove(Queue queue) {
+    public void remove(MessageContainer queue) {
         deadLettered.remove(queue);
         if (tracked.remove(queue)) {
             requestSample();
@@ -152,7 +153,7 @@ public final class LoopDiskTracker {
         }
     }
 
-    public void onDeadLettered(Queue source, Queue target, long bytes) {
+    public void onDeadLettered(MessageContainer source, MessageContainer target, long bytes) {
         if (target.disk().isLimited() && !source.isRemoved()) {
             track(source);
             deadLettered.merge(source, new DeadLettered(target.disk(), bytes),
@@ -160,11 +161,11 @@ public final class LoopDiskTracker {
         }
     }
 
-    private long deadLetteredBytes(Queue queue) {
+    private long deadLetteredBytes(MessageContainer queue) {
         return deadLettered.get(queue) instanceof DeadLettered known ? known.bytes : 0;
     }
 
-    private static long storedBytes(Queue queue) {
+    private static long storedBytes(MessageContainer queue) {
         if (queue.disk().storesPersistent()) {
             return queue.account().usedBytes();
         }
@@ -179,7 +180,7 @@ public final class LoopDiskTracker {
         sampleRequested = false;
         deadLettered.values().removeIf(each -> !each.target.isLimited());
         closed.removeIf(each -> each.bytes() == 0 && connections.remove(each));
-        for (Queue queue : tracked) {
+        for (MessageContainer queue : tracked) {
             if (queue.account().usedMessages() == 0) {
                 marksChanged |= queue.disk().onEmpty();
             }
@@ -200,17 +201,18 @@ public final class LoopDiskTracker {
     }
 
     /** Divides the retained messages among their publishers. The recovered ones are the queue's until they are indexed. */
-    private static Map<Holder, Long> retainedBytes(Queue queue, RetainedTopics topics) {
+    private static Map<Holder, Long> retainedBytes(MessageContainer queue, RetainedTopics topics) {
         return topics.isIndexed() ? topics.bytesByHolder() : Map.of(queue.holder(), storedBytes(queue));
     }
 
     /** Updates the marks, and returns whether any has changed. */
     boolean apply(DiskShares next, Report report) {
-        Collection<Queue> affected = next.limitedUsers().equals(shares.limitedUsers()) ? tracked : queues;
+        Collection<? extends MessageContainer> affected =
+                next.limitedUsers().equals(shares.limitedUsers()) ? tracked : queues;
         shares = next;
         boolean changed = marksChanged;
         marksChanged = false;
-        for (Queue queue : affected) {
+        for (MessageContainer queue : affected) {
             changed |= mark(queue, report);
         }
         tracked.removeIf(queue -> !queue.disk().storesPersistent() && !queue.disk().storesTransient()
@@ -224,7 +226,7 @@ public final class LoopDiskTracker {
         return changed;
     }
 
-    private boolean mark(Queue queue, Report report) {
+    private boolean mark(MessageContainer queue, Report report) {
         if (queue.retained() instanceof RetainedTopics topics && topics.isIndexed()) {
             boolean changed = markPublishers(queue, topics, report);
             return queue.disk().limit(false, false) || changed;
@@ -238,7 +240,7 @@ public final class LoopDiskTracker {
         boolean wasLimited = queue.disk().isLimited();
         boolean limited = shares.limits(queue.holder(), weightedBytes, wasLimited);
         if (wasLimited && !limited) {
-            queue.journal().requestPageOut();
+            queue.requestPageOut();
         }
         if (weightedBytes > 0) {
             report.add(queue.holder(), bytes, limited);
@@ -247,7 +249,7 @@ public final class LoopDiskTracker {
     }
 
     /** A queue that no account limits gives up its oldest part before any holder can reach its limit. */
-    private void shrinkIfContended(Queue queue, long bytes, Report report) {
+    private void shrinkIfContended(MessageContainer queue, long bytes, Report report) {
         if (bytes > 0) {
             report.add(queue.holder(), bytes, false);
         }
@@ -259,7 +261,7 @@ public final class LoopDiskTracker {
         }
     }
 
-    private boolean markPublishers(Queue queue, RetainedTopics topics, Report report) {
+    private boolean markPublishers(MessageContainer queue, RetainedTopics topics, Report report) {
         Set<String> limitedUsers = new HashSet<>();
         for (Holder user : shares.limitedUsers()) {
             if (queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {

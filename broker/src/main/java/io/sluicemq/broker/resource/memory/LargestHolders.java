@@ -2,8 +2,7 @@ package io.sluicemq.broker.resource.memory;
 
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueGauges;
+import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -65,20 +64,7 @@ public final class LargestHolders {
     }
 
     /** Call on the queue's loop. */
-    void add(Queue queue, long bytes) {
-        add(queue.account().virtualHost(), bytes, queue::toString, () -> describe(queue));
-    }
-
-    private static String describe(Queue queue) {
-        List<QueueGauges.ConsumerSample> consumers = queue.gauges().consumers();
-        String unacknowledged = consumers.stream()
-                .filter(each -> each.unsettledMessages() > 0)
-                .max(Comparator.comparingInt(QueueGauges.ConsumerSample::unsettledMessages))
-                .map(each -> ", consumer '" + each.tag() + "' of " + each.client() + " holds "
-                        + each.unsettledMessages())
-                .orElse("");
-        return queue.gauges().ready() + " ready, " + queue.gauges().delayed() + " scheduled, "
-                + queue.gauges().unsettled()
-                + " unacknowledged, consumers: " + consumers.size() + unacknowledged;
+    void add(MessageContainer queue, long bytes) {
+        add(queue.account().virtualHost(), bytes, queue::toString, queue.gauges()::describe);
     }
 }

@@ -8,8 +8,7 @@ import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
+import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +23,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
 
     private final Loop loop;
     private final ResourceAlarmMonitor alarms;
-    private final Collection<Queue> queues;
+    private final Collection<? extends MessageContainer> queues;
     private final MemoryBudget budget;
     private final LoopCounters counters;
     private final MemoryHolderTracker holders;
@@ -42,7 +41,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private long unreportedLargeBytes;
 
     LoopMemoryTracker(
-            MemoryBudget budget, Loop loop, Collection<Queue> queues, LoopCounters counters,
+            MemoryBudget budget, Loop loop, Collection<? extends MessageContainer> queues, LoopCounters counters,
             ResourceAlarmMonitor alarms) {
         this.budget = budget;
         this.loop = loop;
@@ -222,10 +221,10 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
 
     private void notifyQueues() {
         if (low) {
-            queues.forEach(Queue::trimUnacked);
+            queues.forEach(MessageContainer::trimUnacked);
             pageOuts.addLargestFirst(queues);
         } else {
-            for (Queue queue : queues.toArray(Queue[]::new)) {
+            for (MessageContainer queue : queues.toArray(MessageContainer[]::new)) {
                 queue.onMemoryRecovered();
             }
         }

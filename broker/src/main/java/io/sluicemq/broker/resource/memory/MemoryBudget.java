@@ -14,7 +14,7 @@ import io.sluicemq.base.resource.ResourceLedger;
 import io.sluicemq.base.resource.ResourceRegistry;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
-import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumMap;
@@ -111,7 +111,7 @@ public final class MemoryBudget {
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
-    public LoopMemoryTracker addLoop(Loop loop, Collection<Queue> queues, LoopCounters counters,
+    public LoopMemoryTracker addLoop(Loop loop, Collection<? extends MessageContainer> queues, LoopCounters counters,
             ResourceAlarmMonitor alarms) {
         loops.add(new LoopMemoryTracker(this, loop, queues, counters, alarms));
         loops.forEach(each -> each.input().updateLimit());

@@ -5,7 +5,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.resource.container.MessageContainer;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
@@ -45,12 +45,12 @@ public final class MemoryHolderTracker {
     private final Set<Source> sources = new LinkedHashSet<>();
     private final MemoryBudget budget;
     private final Loop loop;
-    private final Collection<Queue> queues;
+    private final Collection<? extends MessageContainer> queues;
     private final MemorySamples samples;
     private final Runnable pageOut;
     private final Runnable reportUsage;
     /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
-    private final Map<Queue, Long> deadLetteredBytes = new IdentityHashMap<>();
+    private final Map<MessageContainer, Long> deadLetteredBytes = new IdentityHashMap<>();
 
     private Consumer<LargestHolders> sessionsInMemory = _ -> {};
     private Consumer<LargestHolders> sessionsOnDisk = _ -> {};
@@ -62,7 +62,7 @@ public final class MemoryHolderTracker {
     private final OneShotTimer scanTimer;
     private boolean refreshScheduled;
 
-    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut,
+    MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<? extends MessageContainer> queues, Runnable pageOut,
             Runnable reportUsage) {
         this.reportUsage = reportUsage;
         this.pageOut = pageOut;
@@ -128,7 +128,7 @@ public final class MemoryHolderTracker {
     }
 
     /** Marks a growing queue immediately, because a fast producer could use up the reserve before the next scan. */
-    public void onEnqueued(Queue queue) {
+    public void onEnqueued(MessageContainer queue) {
         if (alarm && !queue.isRemoved() && !queue.alarm().exceedsShare()
                 && queue.gauges().memoryBytes() > workingSetBytes()) {
             samples.set(queue.holder(), queue.gauges().memoryBytes());
@@ -137,7 +137,7 @@ public final class MemoryHolderTracker {
     }
 
     /** A dead-letter queue has no producers of its own, so its growth is charged to those of its source queues. */
-    public void onDeadLettered(Queue source, Queue target, long bytes) {
+    public void onDeadLettered(MessageContainer source, MessageContainer target, long bytes) {
         if (alarm
                 && !source.isRemoved()
                 && target.alarm().exceedsShare()
@@ -147,7 +147,7 @@ public final class MemoryHolderTracker {
     }
 
     /** Unblocks the producers of a deleted queue. */
-    public void onRemoved(Queue queue) {
+    public void onRemoved(MessageContainer queue) {
         mark(queue, false);
         if (deadLetteredBytes.remove(queue) != null) {
             queue.alarm().deadLetterTarget(null);
@@ -162,7 +162,7 @@ public final class MemoryHolderTracker {
             updateFree();
         }
         long workingSet = workingSetBytes();
-        for (Queue queue : queues) {
+        for (MessageContainer queue : queues) {
             mark(queue, usage.getOrDefault(queue.holder(), 0L) > workingSet && !fitsShare(queue));
         }
     }
@@ -174,7 +174,7 @@ public final class MemoryHolderTracker {
                 usage.merge(holder, bytes, Long::sum);
             }
         };
-        for (Queue queue : queues) {
+        for (MessageContainer queue : queues) {
             // An empty queue may keep an allocated index, which no consumer could release.
             long held = queue.account().usedMessages() == 0 ? 0 : queue.gauges().memoryBytes();
             add.accept(queue.holder(), held + queue.gauges().presettledBytes());
@@ -183,7 +183,7 @@ public final class MemoryHolderTracker {
         return usage;
     }
 
-    private boolean fitsShare(Queue queue) {
+    private boolean fitsShare(MessageContainer queue) {
         return budget.sampled().share(queue.holder()).headroom() > 0;
     }
 
@@ -244,7 +244,7 @@ public final class MemoryHolderTracker {
         return freeSteps <= MemoryBudget.RESERVE_STEPS / 4;
     }
 
-    private void mark(Queue queue, boolean exceeds) {
+    private void mark(MessageContainer queue, boolean exceeds) {
         if (queue.alarm().exceedsShare() != exceeds) {
             queue.alarm().exceedsShare(exceeds);
             if (exceeds) {

@@ -2,8 +2,8 @@ package io.sluicemq.broker.resource.memory;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.paging.PageOutBudget;
+import io.sluicemq.broker.resource.container.MessageContainer;
+import io.sluicemq.broker.resource.container.PageOutBudget;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -20,8 +20,8 @@ import java.util.SequencedSet;
 public final class PageOutScheduler implements Runnable {
 
     private final Loop loop;
-    private final SequencedSet<Queue> pending = new LinkedHashSet<>();
-    private final SequencedSet<Queue> awaitingJournal = new LinkedHashSet<>();
+    private final SequencedSet<MessageContainer> pending = new LinkedHashSet<>();
+    private final SequencedSet<MessageContainer> awaitingJournal = new LinkedHashSet<>();
     private boolean scheduled;
     private boolean journalFull;
 
@@ -29,7 +29,7 @@ public final class PageOutScheduler implements Runnable {
         this.loop = loop;
     }
 
-    public void add(Queue queue) {
+    public void add(MessageContainer queue) {
         if (!awaitingJournal.contains(queue)) {
             pending.add(queue);
             schedule();
@@ -37,9 +37,9 @@ public final class PageOutScheduler implements Runnable {
     }
 
     /** Largest first, so that small queues can stay in memory if that frees enough. */
-    void addLargestFirst(Collection<Queue> queues) {
-        queues.stream().filter(Queue::needsPageOut)
-                .sorted(Comparator.comparingLong((Queue each) -> each.gauges().residentBytes()).reversed())
+    void addLargestFirst(Collection<? extends MessageContainer> queues) {
+        queues.stream().filter(MessageContainer::needsPageOut)
+                .sorted(Comparator.comparingLong((MessageContainer each) -> each.gauges().residentBytes()).reversed())
                 .forEach(this::add);
     }
 
@@ -64,8 +64,8 @@ public final class PageOutScheduler implements Runnable {
         scheduled = false;
         PageOutBudget slice = new PageOutBudget();
         while (hasWork() && !slice.isExhausted()) {
-            SequencedSet<Queue> queues = pending.isEmpty() ? awaitingJournal : pending;
-            Queue queue = queues.getFirst();
+            SequencedSet<MessageContainer> queues = pending.isEmpty() ? awaitingJournal : pending;
+            MessageContainer queue = queues.getFirst();
             // A queue at its share of the disk must not keep the others waiting. It is added again below its share.
             if (queue.pageOut(slice) || (slice.isJournalFull() && queue.disk().isLimited())) {
                 queues.remove(queue);

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.pending;
+package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.base.LoopOwned;
@@ -47,7 +47,7 @@ public final class RateMeter {
         return in;
     }
 
-    void countRemoved(long messages) {
+    public void countRemoved(long messages) {
         removed += messages;
     }
 

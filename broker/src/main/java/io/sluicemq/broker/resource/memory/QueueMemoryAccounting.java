@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.context;
+package io.sluicemq.broker.resource.memory;
 
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.context;
+package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.RemovalReason;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.context;
+package io.sluicemq.broker.resource.container;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;

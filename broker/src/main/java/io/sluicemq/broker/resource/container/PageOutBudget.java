@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.paging;
+package io.sluicemq.broker.resource.container;
 
 /** Limits the page-out work of one loop iteration, so that other work on the loop is not delayed. */
 public final class PageOutBudget {

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.slowconsumer;
+package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.message.ConnectionIdentity;

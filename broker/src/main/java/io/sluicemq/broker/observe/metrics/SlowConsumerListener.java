@@ -1,6 +1,4 @@
-package io.sluicemq.broker.queue.slowconsumer;
-
-import io.sluicemq.broker.queue.pending.QueueState;
+package io.sluicemq.broker.observe.metrics;
 
 /** Receives slow-consumer events for logging and metrics. Called on the queue's loop. */
 public interface SlowConsumerListener {
@@ -11,6 +9,6 @@ public interface SlowConsumerListener {
     void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end);
 
     /** Reports drops in the last {@code sinceMillis}; the shortfall is the extra capacity needed to avoid them. */
-    void onRingDrops(QueueState queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
+    void onRingDrops(String queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
             long shortfallBytes);
 }

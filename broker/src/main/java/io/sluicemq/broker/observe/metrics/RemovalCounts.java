@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue.pending;
+package io.sluicemq.broker.observe.metrics;
 
 import io.sluicemq.api.message.RemovalReason;
 import java.util.EnumMap;

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.queue;
+package io.sluicemq.broker.resource.container;
 
 import io.sluicemq.base.SnapshotRef;
 
