@@ -2,8 +2,8 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.bridge.BridgeBroker;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkBroker;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import java.time.Duration;
@@ -23,13 +23,13 @@ final class AbsentPeerMonitor {
 
     private record Link(String virtualHost, String key) {}
 
-    private final BridgeBroker broker;
+    private final LinkBroker broker;
     private final Loop loop;
     private final Duration timeout;
     private final Map<Link, Integer> connections = new HashMap<>();
     private final Map<Link, Loop.Timer> absent = new HashMap<>();
 
-    AbsentPeerMonitor(BridgeBroker broker, Duration timeout) {
+    AbsentPeerMonitor(LinkBroker broker, Duration timeout) {
         this.broker = broker;
         this.loop = broker.homeLoop();
         this.timeout = timeout;
@@ -39,7 +39,7 @@ final class AbsentPeerMonitor {
     void watchExistingQueues() {
         if (timeout.isPositive()) {
             broker.retireLinkQueues(loop, (virtualHost, queue) -> {
-                Link link = new Link(virtualHost, requireNonNull(BridgeQueueSpec.linkOf(queue)));
+                Link link = new Link(virtualHost, requireNonNull(LinkQueueSpec.linkOf(queue)));
                 loop.execute(() -> watch(link));
                 return false;
             });
@@ -47,7 +47,7 @@ final class AbsentPeerMonitor {
     }
 
     private void watch(Link link) {
-        if (!connections.containsKey(link) && !BridgeEntry.isConfigured(link.key)) {
+        if (!connections.containsKey(link) && !LinkEntry.isConfigured(link.key)) {
             absent.computeIfAbsent(link, _ -> schedule(() -> retire(link)));
         }
     }
@@ -75,7 +75,7 @@ final class AbsentPeerMonitor {
     private void retire(Link link) {
         absent.remove(link);
         broker.retireLinkQueues(loop, (virtualHost, queue) -> {
-            String key = requireNonNull(BridgeQueueSpec.linkOf(queue));
+            String key = requireNonNull(LinkQueueSpec.linkOf(queue));
             boolean retired = link.equals(new Link(virtualHost, key));
             if (retired) {
                 LogEvent.PEER_ABSENT.log(LOG,

@@ -4,17 +4,17 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.Amqp091LinkClient;
-import io.sluicemq.api.bridge.BridgeConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.Amqp091LinkClient;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.protocol.amqp10.OutboundLogin;
+import io.sluicemq.protocol.amqp10.peer.PeerAttachment;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
-import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
@@ -30,14 +30,14 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.jspecify.annotations.Nullable;
 
-/** Presents an AMQP 0-9-1 connection to the link engine as a connection to RabbitMQ, with a channel for each link. */
+/** Presents an AMQP 0-9-1 connection to the link engine as a connection to RabbitMQ, with a channel per attachment. */
 @LoopOwned
 final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.ConnectionListener, SessionListener {
 
-    final BridgedPeer peer;
+    final LinkedPeer peer;
     final Amqp091LinkClient client;
     final Share memory;
-    final Set<Amqp091PeerLink> links = new LinkedHashSet<>();
+    final Set<Amqp091PeerAttachment> attachments = new LinkedHashSet<>();
 
     /** The senders whose next body is large. Only the first may have its body on the heap. */
     final ArrayDeque<Amqp091PeerSender> largeSenders = new ArrayDeque<>(0);
@@ -47,13 +47,13 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
     /** RabbitMQ reveals its own limit only when a message exceeds it. */
     long maxBodyBytes;
 
-    private final BridgeConfig config;
+    private final LinkConfig config;
     private final UserPrincipal user;
     private Amqp091LinkClient.@Nullable Connection remote;
     private @Nullable BrokerSession session;
     private boolean closed;
 
-    Amqp091PeerConnection(BridgedPeer peer, BridgeConfig config, UserPrincipal user) {
+    Amqp091PeerConnection(LinkedPeer peer, LinkConfig config, UserPrincipal user) {
         this.peer = peer;
         this.config = config;
         this.user = user;
@@ -66,11 +66,11 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
     void setJournalWait(Amqp091PeerReceiver receiver, @Nullable String reason) {
         if (!Objects.equals(reason, journalWaits.get(receiver))) {
             journalWaits.compute(receiver, (_, _) -> reason);
-            links.forEach(Amqp091PeerLink::refreshState);
+            attachments.forEach(Amqp091PeerAttachment::refreshState);
         }
     }
 
-    void open(BridgeUrl url) {
+    void open(LinkUrl url) {
         remote = client.connect(url, config.peer(), peer.entry().label(), memory, peer.loop(), this);
     }
 
@@ -90,16 +90,16 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
     }
 
     @Override
-    public void attach(Attach request, PeerLink.Handler handler) {
+    public void attach(Attach request, PeerAttachment.Handler handler) {
         if (closed) {
             handler.onEnded(null);
             return;
         }
-        Amqp091PeerLink link = handler instanceof RouteSender sender
+        Amqp091PeerAttachment attachment = handler instanceof RouteSender sender
                 ? new Amqp091PeerSender(this, sender)
                 : new Amqp091PeerReceiver(this, (RouteReceiver) handler);
-        links.add(link);
-        link.open(requireNonNull(remote).openChannel(link));
+        attachments.add(attachment);
+        attachment.open(requireNonNull(remote).openChannel(attachment));
     }
 
     @Override
@@ -109,7 +109,7 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
 
     @Override
     public void close(@Nullable ErrorCondition error) {
-        end(error == null ? "the connection was closed" : RouteLink.describe(error), error != null);
+        end(error == null ? "the connection was closed" : RouteAttachment.describe(error), error != null);
     }
 
     @Override
@@ -126,7 +126,7 @@ final class Amqp091PeerConnection implements PeerConnection, Amqp091LinkClient.C
         if (!closed) {
             closed = true;
             peer.onClosed(reason, refused, this::closeSession);
-            List.copyOf(links).forEach(link -> link.close(null));
+            List.copyOf(attachments).forEach(attachment -> attachment.close(null));
             requireNonNull(remote).close();
         }
     }

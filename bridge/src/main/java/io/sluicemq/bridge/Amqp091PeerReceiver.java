@@ -5,10 +5,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.FederatedResources;
+import io.sluicemq.api.link.Amqp091LinkClient.Content;
+import io.sluicemq.api.link.FederatedResources;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
@@ -41,10 +41,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Consumes from the peer's queue or, for an exchange, from a queue that it binds there. AMQP 0-9-1 has no credit: the
  * consumer's prefetch stands for it, and the consumer is replaced when that is far from the credit that is wanted. A paused
- * link keeps a consumer, so that the peer does not delete the queue as unused, and withholds one acknowledgement.
+ * attachment keeps a consumer, so that the peer does not delete the queue as unused, and withholds one acknowledgement.
  */
 @LoopOwned
-final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver, BodyWriter.Listener {
+final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerReceiver, BodyWriter.Listener {
 
     private static final Duration SUBSCRIPTION_EXPIRY = Duration.ofDays(7);
 
@@ -69,7 +69,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     private final List<Long> stored = new ArrayList<>(0);
 
     private Set<Amqp091Address> bindings = Set.of();
-    private BridgeOperations.@Nullable Watch interests;
+    private LinkOperations.@Nullable Watch interests;
     private @Nullable LargeMessage large;
     private boolean awaitsJournal;
     private String refusal = "";
@@ -87,7 +87,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     Amqp091PeerReceiver(Amqp091PeerConnection connection, RouteReceiver handler) {
         super(connection, handler);
         this.handler = handler;
-        this.producer = new LinkProducer();
+        this.producer = new AttachmentProducer();
         this.pause = new OneShotTimer(peer.loop());
         this.retry = new OneShotTimer(peer.loop());
         this.backoff = new RetryBackoff(peer.entry().maxRetryInterval(), peer.environment().jitterSeed());
@@ -106,7 +106,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
                             .filter(each -> each.exchange().equals(local))
                             .map(each -> new Amqp091Address(address.exchange(), each.key()))
                             .collect(Collectors.toSet())));
-        } else if (route.linkQueue() instanceof BridgeQueueSpec topic) {
+        } else if (route.linkQueue() instanceof LinkQueueSpec topic) {
             interests = peer.operations().watchInterests(topic, all -> subscribe(all.stream()
                     .map(each -> new Amqp091Address(each.exchange(), each.key())).collect(Collectors.toSet())));
         } else if (address.queue() == null) {
@@ -118,7 +118,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
 
     /** Returns the local exchange if a policy federates it, and otherwise null. */
     private @Nullable String federatedExchange() {
-        return peer.entry().federated() != null && route.linkQueue() instanceof BridgeQueueSpec topic
+        return peer.entry().federated() != null && route.linkQueue() instanceof LinkQueueSpec topic
                 ? TopicRoutes.federatedExchange(topic)
                 : null;
     }
@@ -260,7 +260,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
 
     /** RabbitMQ's federation lists its hops in a header. In a full mesh, each upstream would otherwise supply a copy. */
     private boolean hasReachedMaxHops(Message message) {
-        return route.linkQueue() instanceof BridgeQueueSpec topic
+        return route.linkQueue() instanceof LinkQueueSpec topic
                 && message.headers().get("x-received-from") instanceof List<?> hops && hops.size() >= topic.maxHops();
     }
 
@@ -275,7 +275,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
     }
 
     /**
-     * A message until it is stored. A full local queue must not end the link: a quorum queue discards a message after
+     * A message until it is stored. A full local queue must not end the attachment: a quorum queue discards a message after
      * 20 redeliveries, and an auto-delete queue is deleted with its consumer.
      */
     final class Transfer implements Consumer<@Nullable DeliveryState> {
@@ -358,7 +358,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
         // The message may have reached the linked topic through another exchange, or by a CC key.
         if (federatedExchange() instanceof String federated) {
             exchange = federated;
-        } else if (route.linkQueue() instanceof BridgeQueueSpec topic && !topic.includes(exchange, key)) {
+        } else if (route.linkQueue() instanceof LinkQueueSpec topic && !topic.includes(exchange, key)) {
             var local = peer.session().addresses().topic(requireNonNull(topic.pattern()));
             exchange = local.exchange();
             key = Objects.requireNonNullElse(local.routingKey(), key);
@@ -368,7 +368,7 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
                 !(peer.entry().federated() instanceof FederatedResources upstream) || upstream.trustsUserId());
     }
 
-    /** The peer requeues a refused message when the link ends. */
+    /** The peer requeues a refused message when the attachment ends. */
     private Consumer<@Nullable DeliveryState> settlement(long tag) {
         return outcome -> {
             storing--;
@@ -396,9 +396,9 @@ final class Amqp091PeerReceiver extends Amqp091PeerLink implements PeerReceiver,
         }
     }
 
-    private final class LinkProducer extends Producer {
+    private final class AttachmentProducer extends Producer {
 
-        LinkProducer() {
+        AttachmentProducer() {
             super(peer.loop());
         }
 

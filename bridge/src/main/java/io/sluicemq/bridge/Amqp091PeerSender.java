@@ -3,10 +3,10 @@ package io.sluicemq.bridge;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
-import io.sluicemq.api.bridge.BridgeDelivery;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.link.Amqp091LinkClient.Content;
+import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.BodyReader;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ChunkedBody;
@@ -31,9 +31,9 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.jspecify.annotations.Nullable;
 
-/** Publishes a link's deliveries in order, as mandatory messages, and reports their confirms as outcomes. */
+/** Publishes an attachment's deliveries in order, as mandatory messages, and reports their confirms as outcomes. */
 @LoopOwned
-final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, BodyReader.Listener {
+final class Amqp091PeerSender extends Amqp091PeerAttachment implements PeerSender, BodyReader.Listener {
 
     private static final Pattern SIZE_LIMIT = Pattern.compile("larger than (?:configured )?max size (\\d{1,18})");
 
@@ -44,7 +44,7 @@ final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, Bod
     private long dispatched;
     private long sentBytes;
 
-    // The large message that this link is converting, reading or writing.
+    // The large message that this attachment is converting, reading or writing.
     private boolean sendsLarge;
     private Runnable releaseLarge = () -> {};
     private @Nullable BodyReader reader;
@@ -118,7 +118,7 @@ final class Amqp091PeerSender extends Amqp091PeerLink implements PeerSender, Bod
         Delivery delivery = unsent.element();
         Amqp091Address to = route.linkQueue() == null ? address : Amqp091Address.parse(handler.addressOf(delivery));
         String key = Objects.requireNonNullElse(to.key(), route.linkQueue() == null ? message.routingKey() : "");
-        return connection.client.codec().encode((BridgeDelivery) delivery, message, to.exchange(), key);
+        return connection.client.codec().encode((LinkDelivery) delivery, message, to.exchange(), key);
     }
 
     private void publish(Content content) {

@@ -6,28 +6,29 @@ import java.util.concurrent.TimeUnit;
 final class ConnectionReceiveWindow {
 
     private static final long CONNECTION_BYTES = 16 << 20;
-    private static final long LINK_BYTES = 4 << 20;
+    private static final long ATTACHMENT_BYTES = 4 << 20;
     private static final long PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private long period;
-    private int activeLinks;
-    private int previouslyActiveLinks;
+    private int activeAttachments;
+    private int previouslyActiveAttachments;
 
     /** Counts a link once per period. The link passes the result to its next call. */
     long onActive(long lastPeriod, long nowNanos) {
         long now = nowNanos / PERIOD_NANOS;
         if (now != period) {
-            previouslyActiveLinks = now == period + 1 ? activeLinks : 0;
-            activeLinks = 0;
+            previouslyActiveAttachments = now == period + 1 ? activeAttachments : 0;
+            activeAttachments = 0;
             period = now;
         }
         if (lastPeriod != now) {
-            activeLinks++;
+            activeAttachments++;
         }
         return now;
     }
 
-    long bytesPerLink() {
-        return Math.min(LINK_BYTES, CONNECTION_BYTES / Math.max(1, Math.max(activeLinks, previouslyActiveLinks)));
+    long bytesPerAttachment() {
+        return Math.min(ATTACHMENT_BYTES,
+                CONNECTION_BYTES / Math.max(1, Math.max(activeAttachments, previouslyActiveAttachments)));
     }
 }

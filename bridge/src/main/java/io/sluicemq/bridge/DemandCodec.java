@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.link.DemandSource;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.util.ArrayList;
@@ -32,8 +32,8 @@ final class DemandCodec {
             List<DemandSource> sources, Function<String, @Nullable MessageFilter> compiler, int maxFrameBytes) {
         try {
             MessageFilter filter = filter(sources, compiler);
-            return (filter == null || LinkProperties.fits(filter.text(), maxFrameBytes))
-                    && LinkProperties.fits(CommaSeparatedList.join(encode(sources)), maxFrameBytes);
+            return (filter == null || PeerProperties.fits(filter.text(), maxFrameBytes))
+                    && PeerProperties.fits(CommaSeparatedList.join(encode(sources)), maxFrameBytes);
         } catch (IllegalArgumentException tooLong) {
             return false;
         }

@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.link.QueueDemand;
 import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
 

@@ -3,8 +3,8 @@ package io.sluicemq.bridge;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.bridge.BridgeBroker;
-import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.link.InDoubtMessages;
+import io.sluicemq.api.link.LinkBroker;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import java.util.HashMap;
@@ -22,12 +22,12 @@ final class InDoubtReleaser {
 
     private static final Logger LOG = LoggerFactory.getLogger(InDoubtReleaser.class);
 
-    private final BridgeBroker broker;
+    private final LinkBroker broker;
     private final Loop loop;
     /** The pending timeouts by entry key, owned by {@link #loop}. */
     private final Map<String, Loop.Timer> timeouts = new HashMap<>();
 
-    InDoubtReleaser(BridgeBroker broker) {
+    InDoubtReleaser(LinkBroker broker) {
         this.broker = broker;
         this.loop = broker.homeLoop();
     }
@@ -56,14 +56,14 @@ final class InDoubtReleaser {
     }
 
     /** Applies the entry's {@code in-doubt-timeout} to the messages that are in doubt now. */
-    void startTimeout(BridgeEntry entry) {
+    void startTimeout(LinkEntry entry) {
         if (entry.inDoubtTimeout() != null) {
             schedule(entry, entry.inDoubtTimeout().toMillis());
         }
     }
 
     /** Like {@link #startTimeout}, but replaces the timeout of an earlier configuration. */
-    void restartTimeout(BridgeEntry entry) {
+    void restartTimeout(LinkEntry entry) {
         loop.execute(() -> {
             Loop.Timer previous = timeouts.remove(entry.key());
             if (previous != null) {
@@ -75,12 +75,12 @@ final class InDoubtReleaser {
         });
     }
 
-    private void schedule(BridgeEntry entry, long delayMillis) {
+    private void schedule(LinkEntry entry, long delayMillis) {
         loop.execute(() -> timeouts.computeIfAbsent(
                 entry.key(), key -> loop.schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), () -> expire(entry))));
     }
 
-    private void expire(BridgeEntry entry) {
+    private void expire(LinkEntry entry) {
         timeouts.remove(entry.key());
         long cutoff = loop.currentTimeMillis() - requireNonNull(entry.inDoubtTimeout()).toMillis();
         Predicate<InDoubtMessages> own = each -> each.link().equals(entry.key());

@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.link.LinkInterest;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import io.sluicemq.protocol.common.conversion.CommaSeparatedList;
 import java.util.ArrayList;
@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 final class InterestCodec {
 
     /** Receiver's flow: the next part of the encoded set. */
-    private static final Symbol PART = LinkProperties.key("interests");
+    private static final Symbol PART = PeerProperties.key("interests");
 
     /** Receiver's flow: further parts follow. */
-    private static final Symbol MORE = LinkProperties.key("more-interests");
+    private static final Symbol MORE = PeerProperties.key("more-interests");
 
     private static final int PART_CHARS = 1024;
 
@@ -29,18 +29,18 @@ final class InterestCodec {
     /** Precedes the names, which may be empty. */
     private static final String NAME = "=";
 
-    private List<BridgeInterest> received = new ArrayList<>(0);
+    private List<LinkInterest> received = new ArrayList<>(0);
     private int chars;
     private int fieldCount;
 
     /** Returns the properties of each flow frame to send. */
-    static List<LinkProperties> encode(List<BridgeInterest> interests) {
-        List<LinkProperties> parts = new ArrayList<>();
+    static List<PeerProperties> encode(List<LinkInterest> interests) {
+        List<PeerProperties> parts = new ArrayList<>();
         List<String> items = new ArrayList<>();
         int length = 0;
-        for (BridgeInterest each : interests) {
+        for (LinkInterest each : interests) {
             if (length > PART_CHARS) {
-                parts.add(new LinkProperties().put(PART, CommaSeparatedList.join(items)).put(MORE, true));
+                parts.add(new PeerProperties().put(PART, CommaSeparatedList.join(items)).put(MORE, true));
                 items.clear();
                 length = 0;
             }
@@ -50,7 +50,7 @@ final class InterestCodec {
             items.add(CommaSeparatedList.join(fields));
             length += items.getLast().length();
         }
-        parts.add(new LinkProperties().put(PART, CommaSeparatedList.join(items)));
+        parts.add(new PeerProperties().put(PART, CommaSeparatedList.join(items)));
         return parts;
     }
 
@@ -60,7 +60,7 @@ final class InterestCodec {
      * @throws IllegalArgumentException if the set is malformed or too large
      */
     @Nullable
-    List<BridgeInterest> decode(LinkProperties flow) {
+    List<LinkInterest> decode(PeerProperties flow) {
         String part = flow.text(PART);
         if (part == null) {
             return null;
@@ -78,7 +78,7 @@ final class InterestCodec {
         if (flow.flag(MORE)) {
             return null;
         }
-        List<BridgeInterest> complete = received;
+        List<LinkInterest> complete = received;
         clear();
         return complete;
     }
@@ -94,12 +94,12 @@ final class InterestCodec {
         fieldCount = 0;
     }
 
-    private static BridgeInterest interest(List<String> fields) {
+    private static LinkInterest interest(List<String> fields) {
         if (fields.size() <= FIXED_FIELDS
                 || fields.stream().anyMatch(field -> field.length() > StoredMessageCodec.MAX_NODE_BYTES)) {
             throw new IllegalArgumentException("property " + PART + " is invalid");
         }
-        return new BridgeInterest(
+        return new LinkInterest(
                 fields.get(0).substring(NAME.length()),
                 fields.get(1).substring(NAME.length()),
                 fields.get(2).equals(DURABLE),

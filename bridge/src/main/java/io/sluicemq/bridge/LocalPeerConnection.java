@@ -4,13 +4,13 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.peer.PeerAttachment;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
-import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -28,16 +28,16 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class LocalPeerConnection implements PeerConnection, SessionListener {
 
-    final Set<LocalPeerSender> links = new LinkedHashSet<>();
+    final Set<LocalPeerSender> attachments = new LinkedHashSet<>();
 
-    private final BridgedPeer peer;
-    private final BridgeConfig config;
+    private final LinkedPeer peer;
+    private final LinkConfig config;
     private final UserPrincipal user;
     /** The session of the source, and then that of the destination. */
     private final List<BrokerSession> sessions = new ArrayList<>(2);
     private boolean closed;
 
-    LocalPeerConnection(BridgedPeer peer, BridgeConfig config, UserPrincipal user) {
+    LocalPeerConnection(LinkedPeer peer, LinkConfig config, UserPrincipal user) {
         this.peer = peer;
         this.config = config;
         this.user = user;
@@ -64,13 +64,13 @@ final class LocalPeerConnection implements PeerConnection, SessionListener {
     }
 
     @Override
-    public void attach(Attach request, PeerLink.Handler handler) {
+    public void attach(Attach request, PeerAttachment.Handler handler) {
         if (closed) {
             handler.onEnded(null);
         } else {
-            LocalPeerSender link = new LocalPeerSender(this, (RouteSender) handler, sessions.getLast());
-            links.add(link);
-            link.open(requireNonNull(config.shovel()));
+            LocalPeerSender attachment = new LocalPeerSender(this, (RouteSender) handler, sessions.getLast());
+            attachments.add(attachment);
+            attachment.open(requireNonNull(config.shovel()));
         }
     }
 
@@ -81,7 +81,7 @@ final class LocalPeerConnection implements PeerConnection, SessionListener {
 
     @Override
     public void close(@Nullable ErrorCondition error) {
-        end(error == null ? "the connection was closed" : RouteLink.describe(error), error != null);
+        end(error == null ? "the connection was closed" : RouteAttachment.describe(error), error != null);
     }
 
     @Override
@@ -93,7 +93,7 @@ final class LocalPeerConnection implements PeerConnection, SessionListener {
         if (!closed) {
             closed = true;
             peer.onClosed(reason, refused, this::closeSessions);
-            List.copyOf(links).forEach(link -> link.close(null));
+            List.copyOf(attachments).forEach(attachment -> attachment.close(null));
         }
     }
 

@@ -5,9 +5,9 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.bridge.ShovelOptions;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.link.ShovelOptions;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
@@ -59,14 +59,14 @@ final class LocalPeerSender extends Producer implements PeerSender {
         Attach attach = new Attach().setMaxMessageSize(UnsignedLong.valueOf(destination.producers().maxMessageBytes()));
         Callback<@Nullable Void> found = Callback.then(() -> handler.onAttach(this, attach), this::onRejected);
         if (address.queue() instanceof String queue) {
-            BridgeQueueCreator.declareIfMissing(destination, queue, shovel.peerArguments(), found);
+            LinkQueueCreator.declareIfMissing(destination, queue, shovel.peerArguments(), found);
         } else {
             destination.topology().findExchange(address.exchange(), found);
         }
     }
 
     private boolean isOpen() {
-        return connection.links.contains(this);
+        return connection.attachments.contains(this);
     }
 
     @Override
@@ -153,7 +153,7 @@ final class LocalPeerSender extends Producer implements PeerSender {
 
     @Override
     public void close(@Nullable ErrorCondition error) {
-        if (connection.links.remove(this)) {
+        if (connection.attachments.remove(this)) {
             handler.onEnded(error);
         }
     }

@@ -21,8 +21,8 @@ enum PeerDialect {
     GENERIC;
 
     static PeerDialect of(Open open) {
-        LinkProperties properties = new LinkProperties(open.getProperties());
-        if (properties.text(LinkProperties.NODE) != null) {
+        PeerProperties properties = new PeerProperties(open.getProperties());
+        if (properties.text(PeerProperties.NODE) != null) {
             return SLUICEMQ;
         }
         String product = String.valueOf(properties.map().get(Symbol.valueOf("product"))).toLowerCase(Locale.ROOT);
@@ -39,21 +39,21 @@ enum PeerDialect {
 
     /** @param template null for the product's queue address */
     String address(@Nullable String template, String queue) {
-        String usual = this == RABBITMQ ? "/queues/" + BridgeEntry.PLACEHOLDER : BridgeEntry.PLACEHOLDER;
+        String usual = this == RABBITMQ ? "/queues/" + LinkEntry.PLACEHOLDER : LinkEntry.PLACEHOLDER;
         String name = this == RABBITMQ ? PercentEncoding.encode(queue) : queue;
-        return Objects.requireNonNullElse(template, usual).replace(BridgeEntry.PLACEHOLDER, name);
+        return Objects.requireNonNullElse(template, usual).replace(LinkEntry.PLACEHOLDER, name);
     }
 
     String topicAddress(String topic) {
         return switch (this) {
-            case RABBITMQ -> address("/exchanges/amq.topic/" + BridgeEntry.PLACEHOLDER, topic);
+            case RABBITMQ -> address("/exchanges/amq.topic/" + LinkEntry.PLACEHOLDER, topic);
             case BROKER_J -> "amq.topic/" + topic;
             case ACTIVEMQ -> "topic://" + topic;
             case SLUICEMQ, GENERIC -> topic;
         };
     }
 
-    /** Returns whether a topic's messages each name their exchange and routing key, on a link without a target. */
+    /** Returns whether a topic's messages each name their exchange and routing key, on an attachment without a target. */
     boolean hasExchanges() {
         return this == RABBITMQ || this == BROKER_J;
     }
@@ -75,7 +75,7 @@ enum PeerDialect {
         return Map.of(Symbol.valueOf(this == RABBITMQ ? "rabbitmq:priority" : "priority"), -1);
     }
 
-    /** Broker-J drops the connection if it reads settled and unsettled deliveries of one link in the same batch. */
+    /** Broker-J drops the connection if it reads settled and unsettled deliveries of one attachment in the same batch. */
     boolean acceptsMixedSettlement() {
         return this != BROKER_J;
     }

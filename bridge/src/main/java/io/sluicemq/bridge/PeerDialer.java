@@ -3,13 +3,13 @@ package io.sluicemq.bridge;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
-import io.sluicemq.api.bridge.BridgeConfig;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
-import io.sluicemq.api.bridge.ShovelOptions;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
+import io.sluicemq.api.link.ShovelOptions;
 import io.sluicemq.api.shard.ShardDirectory.Location;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.ProtocolEngine;
@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * without URLs looks up its virtual host before each attempt, and so follows a move.
  */
 @LoopOwned
-final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler, BridgedPeer.Listener {
+final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler, LinkedPeer.Listener {
 
     private static final Logger LOG = LoggerFactory.getLogger(PeerDialer.class);
 
@@ -44,52 +44,52 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
 
     private static final int MAX_LOGGED_REASONS = 16;
 
-    private final BridgeEngine engine;
-    private final BridgeConfig config;
-    private final BridgeEntry entry;
+    private final LinkEngine engine;
+    private final LinkConfig config;
+    private final LinkEntry entry;
     private final Loop loop;
     private final UserPrincipal user;
     private final RetryBackoff backoff;
     private final OneShotTimer timer;
-    private final BridgeBlockRecorder blocks;
+    private final LinkBlockRecorder blocks;
     private final Set<String> logged = new HashSet<>();
     /** How the current attempt connects, which is as configured unless the virtual host is on another shard. */
-    private BridgePeerConfig target;
+    private LinkPeerConfig target;
     private int urlIndex;
     private String hostname = "";
     private PeerDialect dialect = PeerDialect.GENERIC;
     private @Nullable Runnable abort;
-    private @Nullable BridgedPeer peer;
+    private @Nullable LinkedPeer peer;
     private boolean open;
     private boolean stopped;
-    private BridgeState state = BridgeState.CONNECTING;
+    private LinkState state = LinkState.CONNECTING;
     private String reason = "";
     private long sinceMillis;
     private long sent;
     private long received;
 
-    PeerDialer(BridgeEngine engine, BridgeConfig config, Loop loop) {
+    PeerDialer(LinkEngine engine, LinkConfig config, Loop loop) {
         this.engine = engine;
         this.config = config;
         this.target = config.peer();
-        this.entry = BridgeEntry.of(config);
+        this.entry = LinkEntry.of(config);
         this.loop = loop;
         this.user =
                 UserPrincipal.named(entry.label(), UserAccess.ALL.withLink(true));
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new OneShotTimer(loop);
-        this.blocks = new BridgeBlockRecorder(
+        this.blocks = new LinkBlockRecorder(
                 engine.environment().broker().blockingEpisodes(loop),
                 new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));
     }
 
-    BridgeConfig config() {
+    LinkConfig config() {
         return config;
     }
 
     @Override
-    public BridgeEntry entry() {
+    public LinkEntry entry() {
         return entry;
     }
 
@@ -104,15 +104,15 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         connect();
         return entry.onDemand() && entry.shovel() == null
                 ? CompletableFuture.completedFuture(null)
-                : new BridgeQueueCreator(entry, loop).run(engine.environment().broker(), config.virtualHost(), user);
+                : new LinkQueueCreator(entry, loop).run(engine.environment().broker(), config.virtualHost(), user);
     }
 
     /** Cleans up after a stopped entry that the new configuration has changed or removed. */
-    CompletableFuture<Void> retire(List<BridgeConfig> configs) {
+    CompletableFuture<Void> retire(List<LinkConfig> configs) {
         ShovelOptions next = configs.stream()
                 .filter(each -> each.name().equals(config.name()) && each.virtualHost().equals(config.virtualHost()))
-                .findFirst().map(BridgeConfig::shovel).orElse(null);
-        return new BridgeQueueCreator(entry, loop).retire(engine.environment().broker(), config.virtualHost(), user,
+                .findFirst().map(LinkConfig::shovel).orElse(null);
+        return new LinkQueueCreator(entry, loop).retire(engine.environment().broker(), config.virtualHost(), user,
                 next);
     }
 
@@ -132,7 +132,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         return "amqp:///" + PercentEncoding.encode(virtualHost);
     }
 
-    private BridgeUrl url() {
+    private LinkUrl url() {
         return target.urls().get(urlIndex % target.urls().size());
     }
 
@@ -143,7 +143,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private void connect() {
         if (config.peer().amqp091()) {
             hostname = hostnameFor(PeerDialect.RABBITMQ);
-            peer = new BridgedPeer(engine, entry, loop, address(), user, this);
+            peer = new LinkedPeer(engine, entry, loop, address(), user, this);
             if (isLocal()) {
                 LocalPeerConnection local = new LocalPeerConnection(peer, config, user);
                 abort = () -> local.close(null);
@@ -157,18 +157,18 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         }
         if (!isLocal()) {
             dial();
-        } else if (engine.shards() instanceof BridgeEngine.Shards shards) {
+        } else if (engine.shards() instanceof LinkEngine.Shards shards) {
             connectThrough(shards);
         } else {
             connectInProcess();
         }
     }
 
-    private void connectThrough(BridgeEngine.Shards shards) {
+    private void connectThrough(LinkEngine.Shards shards) {
         switch (shards.directory().locate(remoteVirtualHost())) {
             case Location.Here _ -> connectInProcess();
             case Location.Elsewhere holder -> {
-                target = new BridgePeerConfig(holder.urls(), ShardNetwork.USER, shards.secret(), shards.tls(),
+                target = new LinkPeerConfig(holder.urls(), ShardNetwork.USER, shards.secret(), shards.tls(),
                         remoteVirtualHost(), null, entry.maxRetryInterval());
                 dial();
             }
@@ -200,7 +200,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     public ProtocolEngine onConnected(TransportConnection connected) {
         abort = connected::abort;
         hostname = hostnameFor(dialect);
-        peer = new BridgedPeer(engine, entry, loop, address(), user, this);
+        peer = new LinkedPeer(engine, entry, loop, address(), user, this);
         OutboundLogin login = new OutboundLogin(
                 connected.name() + " " + entry.name(), config.virtualHost(), user, hostname,
                 offered -> target.urls().isEmpty()
@@ -219,7 +219,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public boolean onOpened(BridgedPeer opened) {
+    public boolean onOpened(LinkedPeer opened) {
         open = !stopped && hostname.equals(hostnameFor(opened.dialect()));
         if (open) {
             blocks.clear();
@@ -234,7 +234,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public void onClosed(BridgedPeer closed, String cause, boolean refused) {
+    public void onClosed(LinkedPeer closed, String cause, boolean refused) {
         timer.cancel();
         sent += closed.sent();
         received += closed.received();
@@ -259,7 +259,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         if (stopped) {
             return;
         }
-        state = refused ? BridgeState.REFUSED : BridgeState.CONNECTING;
+        state = refused ? LinkState.REFUSED : LinkState.CONNECTING;
         reason = target.urls().size() <= 1 ? cause : url() + ": " + cause;
         blocks.update(state, List.of(address() + ": " + cause));
         if (logged.size() < MAX_LOGGED_REASONS && logged.add(reason)) {
@@ -283,13 +283,13 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public BridgeStatus status(@Nullable String outgoingQueue) {
-        BridgeStatus live = open && peer != null ? peer.status(outgoingQueue) : null;
-        return new BridgeStatus(
+    public LinkStatus status(@Nullable String outgoingQueue) {
+        LinkStatus live = open && peer != null ? peer.status(outgoingQueue) : null;
+        return new LinkStatus(
                 entry.name(), entry.policy().mode(), config.virtualHost(), true, address(),
                 live != null ? live.state() : state, live != null ? live.sinceMillis() : sinceMillis,
                 live != null ? "" : reason, sent + (live != null ? live.sent() : 0),
-                received + (live != null ? live.received() : 0), live != null ? live.links() : List.of());
+                received + (live != null ? live.received() : 0), live != null ? live.destinations() : List.of());
     }
 
     @Override

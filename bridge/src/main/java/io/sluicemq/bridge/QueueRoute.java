@@ -1,9 +1,9 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
@@ -16,38 +16,38 @@ import org.jspecify.annotations.Nullable;
  * One queue in one direction on one connection. Decides when to attach, backs off after a failure and keeps the state
  * shown to operators.
  *
- * <p>Invariant: at most one link is active, so two links of one connection never compete for a stream.
+ * <p>Invariant: at most one attachment is active, so two attachments of one connection never compete for a sequence.
  */
 @LoopOwned
 final class QueueRoute {
 
-    /** The local queue of an incoming link that only reads a high-water mark. */
+    /** The local queue of an incoming attachment that only reads a high-water mark. */
     static final String NO_QUEUE = "";
 
-    /** A link that has worked for this long has recovered, even if it has had no messages to transfer. */
+    /** An attachment that has worked for this long has recovered, even if it has had no messages to transfer. */
     private static final long RECOVERY_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** How long an unused route and the refusal of a message stay visible. */
     private static final long RETENTION_NANOS = TimeUnit.SECONDS.toNanos(60);
 
-    private final BridgedPeer peer;
+    private final LinkedPeer peer;
     private final String queue;
     private final String remoteAddress;
     private final boolean outgoing;
-    private final @Nullable BridgeQueueSpec linkQueue;
+    private final @Nullable LinkQueueSpec linkQueue;
     private final RetryBackoff backoff;
     private final OneShotTimer retry;
     private final OneShotTimer recovery;
     private final OneShotTimer expiry;
-    /** Links that the peer has attached and that wait for the active one to end. */
-    private final ArrayDeque<RouteLink> waiting = new ArrayDeque<>(0);
-    private @Nullable RouteLink link;
+    /** The peer's attachments that wait for the active one to end. */
+    private final ArrayDeque<RouteAttachment> waiting = new ArrayDeque<>(0);
+    private @Nullable RouteAttachment attachment;
     /** Null until the route is first blocked. */
-    private @Nullable BridgeBlockRecorder blocks;
-    /** Null unless this side watches the queue in order to initiate the link. */
+    private @Nullable LinkBlockRecorder blocks;
+    /** Null unless this side watches the queue in order to initiate the attachment. */
     private @Nullable QueueDemand demand;
     private boolean inDoubt;
-    private BridgeState state = BridgeState.NO_DEMAND;
+    private LinkState state = LinkState.NO_DEMAND;
     private List<String> reasons = List.of();
     private long sinceMillis;
     private @Nullable String failure;
@@ -57,8 +57,8 @@ final class QueueRoute {
     private long refusedNanos;
     private long messages;
 
-    QueueRoute(BridgedPeer peer, String queue, String remoteAddress, boolean outgoing,
-            @Nullable BridgeQueueSpec linkQueue) {
+    QueueRoute(LinkedPeer peer, String queue, String remoteAddress, boolean outgoing,
+            @Nullable LinkQueueSpec linkQueue) {
         this.linkQueue = linkQueue;
         this.peer = peer;
         this.queue = queue;
@@ -72,7 +72,7 @@ final class QueueRoute {
         this.sinceMillis = peer.loop().currentTimeMillis();
     }
 
-    BridgedPeer peer() {
+    LinkedPeer peer() {
         return peer;
     }
 
@@ -94,7 +94,7 @@ final class QueueRoute {
 
     /** Returns the topics or replies that the route carries; null for an ordinary queue. */
     @Nullable
-    BridgeQueueSpec linkQueue() {
+    LinkQueueSpec linkQueue() {
         return linkQueue;
     }
 
@@ -116,13 +116,13 @@ final class QueueRoute {
         return demand != null && demand.hasDemand();
     }
 
-    // ---- links
+    // ---- attachments
 
     /** @param latest null if the queue was deleted */
     void setDemand(@Nullable QueueDemand latest) {
         demand = latest;
-        if (latest == null && link != null) {
-            link.stop();
+        if (latest == null && attachment != null) {
+            attachment.stop();
         }
         update();
     }
@@ -134,24 +134,24 @@ final class QueueRoute {
         }
     }
 
-    /** Resolves in-doubt messages that an earlier connection has left. A numbered link does so when it attaches. */
+    /** Resolves in-doubt messages that an earlier connection has left. A numbered attachment does so when it begins. */
     void resolve() {
         inDoubt = true;
-        if (link != null && !peer.numbersMessages()) {
-            link.stop();
+        if (attachment != null && !peer.numbersMessages()) {
+            attachment.stop();
         }
         update();
     }
 
     /** Skips the back-off, because the peer has just attached for this queue and so has it now. */
     void retryNow() {
-        if (failure != null && link == null) {
+        if (failure != null && attachment == null) {
             retry.cancel();
             update();
         }
     }
 
-    /** If the peer was refused for lack of this queue, prompts it to retry by attaching a resolve-only link. */
+    /** If the peer was refused for lack of this queue, prompts it to retry with a resolve-only attachment. */
     void onQueueCreated() {
         if (failure != null) {
             retry.cancel();
@@ -159,23 +159,23 @@ final class QueueRoute {
         }
     }
 
-    /** Adds a link that the peer has initiated. */
-    <T extends RouteLink> T accept(T attached) {
-        waiting.removeIf(RouteLink::isEnded);
+    /** Adds an attachment that the peer has initiated. */
+    <T extends RouteAttachment> T accept(T attached) {
+        waiting.removeIf(RouteAttachment::isEnded);
         waiting.add(attached);
         update();
         return attached;
     }
 
     void update() {
-        if (link == null) {
-            link = nextLink();
+        if (attachment == null) {
+            attachment = nextAttachment();
             expiry.cancel();
         }
-        if (link != null) {
-            link.activate();
+        if (attachment != null) {
+            attachment.activate();
             if (!peer.isRunning()) {
-                link.stop();
+                attachment.stop();
             }
         } else if (!peer.isRunning()) {
             remove();
@@ -183,7 +183,7 @@ final class QueueRoute {
             if (demand != null) {
                 recover();
             }
-            setState(BridgeState.NO_DEMAND, List.of());
+            setState(LinkState.NO_DEMAND, List.of());
             if (demand == null && failure == null && !queueExists()) {
                 remove();
             } else if (demand == null) {
@@ -192,7 +192,7 @@ final class QueueRoute {
         }
     }
 
-    private @Nullable RouteLink nextLink() {
+    private @Nullable RouteAttachment nextAttachment() {
         boolean mayInitiate = peer.isRunning() && !retry.isPending();
         if (mayInitiate && inDoubt && queueExists()) {
             return new RouteSender(this, RouteSender.Purpose.RESOLVE);
@@ -207,7 +207,7 @@ final class QueueRoute {
             retry.start(backoff.nextNanos(), this::update);
             return null;
         }
-        setState(BridgeState.CONNECTING, List.of("waiting for the peer to attach the link"));
+        setState(LinkState.CONNECTING, List.of("waiting for the peer to attach the link"));
         return outgoing ? new RouteSender(this, RouteSender.Purpose.PUSH) : new RouteReceiver(this, demand);
     }
 
@@ -215,9 +215,9 @@ final class QueueRoute {
         return peer.session().addresses().queueExists(queue);
     }
 
-    /** @param orderly whether this side stopped the link without an error */
-    void onLinkReleased(boolean orderly) {
-        link = null;
+    /** @param orderly whether this side stopped the attachment without an error */
+    void onAttachmentReleased(boolean orderly) {
+        attachment = null;
         recovery.cancel();
         if ((!orderly || inDoubt) && (demand != null || inDoubt || failure != null)) {
             retry.start(backoff.nextNanos(), this::update);
@@ -242,7 +242,7 @@ final class QueueRoute {
         }
     }
 
-    /** @param healthy false if the link has already failed */
+    /** @param healthy false if the attachment has already failed */
     void onTransferred(boolean healthy) {
         messages++;
         peer.onTransferred(outgoing);
@@ -293,7 +293,7 @@ final class QueueRoute {
         return refusedMessage != null && peer.loop().nanoTime() - refusedNanos < RETENTION_NANOS;
     }
 
-    void setState(BridgeState newState, List<String> newReasons) {
+    void setState(LinkState newState, List<String> newReasons) {
         if (newState != state && failure == null) {
             sinceMillis = peer.loop().currentTimeMillis();
         }
@@ -302,9 +302,9 @@ final class QueueRoute {
         recordBlock();
     }
 
-    /** Attaching is routine, and a refused message does not stop the link, so neither counts as a block. */
+    /** Attaching is routine, and a refused message does not stop the attachment, so neither counts as a block. */
     private void recordBlock() {
-        if (failure == null && (!state.isBlocked() || state == BridgeState.CONNECTING)) {
+        if (failure == null && (!state.isBlocked() || state == LinkState.CONNECTING)) {
             if (blocks != null) {
                 blocks.clear();
             }
@@ -312,22 +312,22 @@ final class QueueRoute {
             if (blocks == null) {
                 blocks = peer.newBlockRecorder(queue, outgoing);
             }
-            blocks.update(failure == null ? state : BridgeState.REFUSED, failure == null ? reasons : List.of(failure));
+            blocks.update(failure == null ? state : LinkState.REFUSED, failure == null ? reasons : List.of(failure));
         }
     }
 
-    BridgeStatus.Destination status() {
-        BridgeState shown = state;
+    LinkStatus.Destination status() {
+        LinkState shown = state;
         List<String> causes = reasons;
         if (failure != null) {
-            shown = BridgeState.REFUSED;
+            shown = LinkState.REFUSED;
             causes = List.of(failure);
         } else if (!state.isBlocked() && refusedMessage != null) {
-            shown = hasRefusedRecently() ? BridgeState.REFUSED : state;
+            shown = hasRefusedRecently() ? LinkState.REFUSED : state;
             causes = List.of(refusedMessage);
         }
-        return new BridgeStatus.Destination(
-                queue, outgoing, shown, sinceMillis, causes, messages, link == null ? 0 : link.credit(),
-                link == null ? 0 : link.unsettled(), 0);
+        return new LinkStatus.Destination(
+                queue, outgoing, shown, sinceMillis, causes, messages, attachment == null ? 0 : attachment.credit(),
+                attachment == null ? 0 : attachment.unsettled(), 0);
     }
 }

@@ -4,12 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.DemandSource;
-import io.sluicemq.api.bridge.InboundStream;
-import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.InboundSequence;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -42,17 +42,17 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.jspecify.annotations.Nullable;
 
-/** Receives a queue's messages over one AMQP link, and grants credit according to the entry's rule. */
+/** Receives a queue's messages over one AMQP 1.0 link, and grants credit according to the entry's rule. */
 @LoopOwned
-final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
+final class RouteReceiver extends RouteAttachment implements PeerReceiver.Handler {
 
-    /** How long the link stays attached without demand. */
+    /** How long the attachment lasts without demand. */
     private static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** How long to wait for deliveries in flight from another product, which may not confirm that it has stopped. */
     private static final long QUIET_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** Credit starts small and grows with the traffic, so that thousands of idle links commit little memory. */
+    /** Credit starts small and grows with the traffic, so that thousands of idle attachments commit little memory. */
     private static final int INITIAL_CREDIT = 8;
 
     private static final int CREDIT_GROWTH = 4;
@@ -60,20 +60,20 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private static final UnsignedLong SELECTOR_DESCRIPTOR = UnsignedLong.valueOf(0x0000468C_00000004L);
     private static final long UNSET = Long.MIN_VALUE;
 
-    /** The demand when the link was attached; null if the peer initiated it. */
+    /** The demand when the attachment began; null if the peer initiated it. */
     private final @Nullable List<DemandSource> sources;
     private final @Nullable ExcessCapacityRule capacity;
     private final WithheldCreditReporter reporter;
     private final OneShotTimer linger = new OneShotTimer(loop);
     private final OneShotTimer quiet = new OneShotTimer(loop);
     private final OneShotTimer decay = new OneShotTimer(loop);
-    private @Nullable PeerReceiver link;
+    private @Nullable PeerReceiver attachment;
     private @Nullable Attach remote;
-    private @Nullable InboundStream stream;
-    private BridgeOperations.@Nullable Watch interestWatch;
+    private @Nullable InboundSequence sequence;
+    private LinkOperations.@Nullable Watch interestWatch;
 
     /** The part of the interests to add to the flow frame that is being sent, or null. */
-    private @Nullable LinkProperties interestPart;
+    private @Nullable PeerProperties interestPart;
 
     /** The encoded patterns that each flow frame asks the sender to hold back, or null. */
     private @Nullable String heldTopics;
@@ -99,7 +99,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private long echoNanos = UNSET;
     private long grantNanos = UNSET;
 
-    /** @param demand null if the peer initiates the link */
+    /** @param demand null if the peer initiates the attachment */
     RouteReceiver(QueueRoute route, @Nullable QueueDemand demand) {
         super(route);
         this.sources = demand == null ? null : demand.sources();
@@ -110,21 +110,21 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         this.reporter = new WithheldCreditReporter(route, this::state, this::blockedOn, this::onReportChanged);
     }
 
-    private PeerReceiver link() {
-        return requireNonNull(link);
+    private PeerReceiver attachment() {
+        return requireNonNull(attachment);
     }
 
     private Attach remote() {
         return requireNonNull(remote);
     }
 
-    private InboundStream stream() {
-        return requireNonNull(stream);
+    private InboundSequence sequence() {
+        return requireNonNull(sequence);
     }
 
     @Override
     public void onAttach(PeerReceiver attached, Attach attach) {
-        link = attached;
+        attachment = attached;
         remote = attach;
         onEcho();
         schedule();
@@ -132,13 +132,13 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     @Override
     void evaluate() {
-        if (isEnded() || (isStopping() && link == null && !attachRequested)) {
+        if (isEnded() || (isStopping() && attachment == null && !attachRequested)) {
             close();
         } else if (started) {
             followDemand();
             sendHeldTopics();
             updateCredit();
-        } else if (link != null) {
+        } else if (attachment != null) {
             open();
         } else if (declaration == null && !peer.isForeign()) {
             peer.session().topology().describeQueue(route.queue(), request(found -> declaration = found));
@@ -156,9 +156,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         List<DemandSource> requested =
                 DemandCodec.limit(requireNonNull(sources), peer::compileSelector, peer.connection().maxFrameBytes());
         if (!peer.isForeign()) {
-            return attach.setProperties(new LinkProperties()
-                    .putList(LinkProperties.SOURCES, DemandCodec.encode(requested))
-                    .put(LinkProperties.CREATE, declaration != null && mayCreateSource(declaration) ? true : null)
+            return attach.setProperties(new PeerProperties()
+                    .putList(PeerProperties.SOURCES, DemandCodec.encode(requested))
+                    .put(PeerProperties.CREATE, declaration != null && mayCreateSource(declaration) ? true : null)
                     .map());
         }
         if (DemandCodec.filter(requested, peer::compileSelector) instanceof MessageFilter filter) {
@@ -176,23 +176,23 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     private void open() {
         boolean resolveOnly = route.isResolveOnly();
-        String id = new LinkProperties(remote().getProperties()).text(LinkProperties.STREAM);
+        String id = new PeerProperties(remote().getProperties()).text(PeerProperties.SEQUENCE);
         if (isStopping()) {
-            link().close(error());
+            attachment().close(error());
         } else if (peerIgnoresSelector()) {
             fail(new ErrorCondition(
                     AmqpError.NOT_IMPLEMENTED, "all local consumers have selectors, which the peer does not apply"));
-        } else if (stream != null) {
+        } else if (sequence != null) {
             started = true;
-            lastNumber = stream().highWaterMark();
+            lastNumber = sequence().highWaterMark();
             boolean toQueue = !resolveOnly && route.linkQueue() == null;
-            link().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
+            attachment().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
             if (route.linkQueue() != null && !peer.isForeign()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
-                // A link with one topic has nothing to isolate, so its subscriptions keep their exact limits.
+                // An attachment with one topic has nothing to isolate, so its subscriptions keep their exact limits.
                 if ((route.linkQueue().hasSeveralTopics() || route.carriesReplies())
-                        && new LinkProperties(remote().getProperties()).flag(LinkProperties.HOLDS_TOPICS)) {
-                    stream().isolateTopics(peer.entry().policy().prefetchSize(), () -> {
+                        && new PeerProperties(remote().getProperties()).flag(PeerProperties.HOLDS_TOPICS)) {
+                    sequence().isolateTopics(peer.entry().policy().prefetchSize(), () -> {
                         heldTopicsChanged = true;
                         schedule();
                     });
@@ -201,7 +201,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             schedule();
         } else if (route.linkQueue() != null) {
             peer.operations()
-                    .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
+                    .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> sequence = opened));
         } else if (!resolveOnly
                 && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(Amqp10Error.of(denied).toCondition());
@@ -210,18 +210,18 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             createQueue(remote());
         } else {
             peer.operations().receive(
-                    id, resolveOnly ? null : route.queue(), this::onReplaced, request(opened -> stream = opened));
+                    id, resolveOnly ? null : route.queue(), this::onReplaced, request(opened -> sequence = opened));
         }
     }
 
     private boolean peerIgnoresSelector() {
-        return selector != null && new LinkProperties(remote().getSource().getFilter()).map().isEmpty();
+        return selector != null && new PeerProperties(remote().getSource().getFilter()).map().isEmpty();
     }
 
-    private void sendInterests(List<BridgeInterest> interests) {
-        for (LinkProperties part : InterestCodec.encode(interests)) {
+    private void sendInterests(List<LinkInterest> interests) {
+        for (PeerProperties part : InterestCodec.encode(interests)) {
             interestPart = part;
-            link().sendFlow();
+            attachment().sendFlow();
         }
         interestPart = null;
     }
@@ -231,13 +231,13 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             return;
         }
         heldTopicsChanged = false;
-        String all = CommaSeparatedList.join(stream().heldTopics());
+        String all = CommaSeparatedList.join(sequence().heldTopics());
         // The frame may also carry interests and the causes of the state.
-        boolean fits = LinkProperties.fits(all, peer.connection().maxFrameBytes() / 2);
+        boolean fits = PeerProperties.fits(all, peer.connection().maxFrameBytes() / 2);
         String next = all.isEmpty() ? null : fits ? all : "#";
         if (!Objects.equals(next, heldTopics)) {
             heldTopics = next;
-            link().sendFlow();
+            attachment().sendFlow();
         }
     }
 
@@ -292,15 +292,15 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             }
         }
         target = (int) Math.min(wanted, peer.entry().policy().prefetchSize());
-        link().updateCredit();
+        attachment().updateCredit();
         if (!peer.isForeign() && (hasDemand() != demandReported || isStopping() != stopSent)) {
-            link().sendFlow();
+            attachment().sendFlow();
         }
         if (!isStopping()) {
             route.onEstablished();
             reporter.update();
         } else if (peer.isForeign() && storing == 0) {
-            quiet.start(QUIET_NANOS, () -> link().close(null));
+            quiet.start(QUIET_NANOS, () -> attachment().close(null));
         }
     }
 
@@ -310,33 +310,35 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             return -credit;
         }
         long fixed = peer.entry().policy().consumerWindowBytes();
-        long bytes = Math.min(peer.window().bytesPerLink(), fixed > 0 ? fixed : Long.MAX_VALUE);
+        long bytes = Math.min(peer.window().bytesPerAttachment(), fixed > 0 ? fixed : Long.MAX_VALUE);
         long window = Math.clamp(bytes / messageBytes, 1, INITIAL_CREDIT + CREDIT_GROWTH * received);
         long ready = capacity == null ? 0 : requireNonNull(route.demand()).ready();
         return ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
     }
 
-    private BridgeState state() {
+    private LinkState state() {
         if (!wantsMessages()) {
-            return BridgeState.NO_DEMAND;
-        } else if (heldTopics != null || !route.carriesReplies() && link().producer().parkedMessages() > 0) {
-            return BridgeState.NO_CREDIT; // a topic's credit reserves no capacity
-        } else if (link().remainingCredit() > 0) {
-            return BridgeState.FLOWING;
-        } else if (!link().blockedOn().isEmpty()) {
-            return BridgeState.NO_CREDIT;
+            return LinkState.NO_DEMAND;
+        } else if (heldTopics != null || !route.carriesReplies() && attachment().producer().parkedMessages() > 0) {
+            return LinkState.NO_CREDIT; // a topic's credit reserves no capacity
+        } else if (attachment().remainingCredit() > 0) {
+            return LinkState.FLOWING;
+        } else if (!attachment().blockedOn().isEmpty()) {
+            return LinkState.NO_CREDIT;
         }
-        return capacity != null && storing == 0 ? BridgeState.NO_CAPACITY : BridgeState.FLOWING;
+        return capacity != null && storing == 0 ? LinkState.NO_CAPACITY : LinkState.FLOWING;
     }
 
     private String blockedOn() {
-        String whole = link().blockedOn();
-        return whole.isEmpty() && heldTopics != null ? stream().describeHeldTopics() : "the link is blocked: " + whole;
+        String whole = attachment().blockedOn();
+        return whole.isEmpty() && heldTopics != null
+                ? sequence().describeHeldTopics()
+                : "the link is blocked: " + whole;
     }
 
     private void onReportChanged() {
         if (!peer.isForeign()) {
-            link().sendFlow();
+            attachment().sendFlow();
         }
     }
 
@@ -354,18 +356,18 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             return;
         }
         demandReported = hasDemand();
-        LinkProperties properties = new LinkProperties()
-                .put(LinkProperties.MARK, stream().highWaterMark())
-                .put(LinkProperties.MAY_REJECT, stream().mayReject() ? true : null)
-                .put(LinkProperties.HELD_TOPICS, heldTopics)
-                .put(LinkProperties.DEMAND, demandReported);
+        PeerProperties properties = new PeerProperties()
+                .put(PeerProperties.MARK, sequence().highWaterMark())
+                .put(PeerProperties.MAY_REJECT, sequence().mayReject() ? true : null)
+                .put(PeerProperties.HELD_TOPICS, heldTopics)
+                .put(PeerProperties.DEMAND, demandReported);
         reporter.write(properties);
         if (interestPart != null) {
             properties.map().putAll(interestPart.map());
         }
         if (isStopping()) {
             stopSent = true;
-            properties.put(LinkProperties.STOP, error() == null ? "" : describe(error()));
+            properties.put(PeerProperties.STOP, error() == null ? "" : describe(error()));
         }
         flow.setProperties(properties.map());
     }
@@ -389,7 +391,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     @Override
     long credit() {
-        return started && !isEnded() ? link().remainingCredit() : 0;
+        return started && !isEnded() ? attachment().remainingCredit() : 0;
     }
 
     @Override
@@ -427,14 +429,15 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         }
         long number = peer.numbersMessages() ? Math.max(0, tag) : 0;
         if (number != 0 && number <= lastNumber) {
-            link().close(new ErrorCondition(AmqpError.NOT_ALLOWED, "sequence number " + number + " is out of order"));
+            attachment()
+                    .close(new ErrorCondition(AmqpError.NOT_ALLOWED, "sequence number " + number + " is out of order"));
         } else if (refusing && settlement != null) {
             settlement.accept(Released.getInstance());
         } else {
             lastNumber = Math.max(lastNumber, number);
             storing++;
             StoreCompletion completion = new StoreCompletion(settlement);
-            stream().publish(message, number, completion, link().producer());
+            sequence().publish(message, number, completion, attachment().producer());
             completion.seal();
         }
     }
@@ -486,7 +489,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 String loss = settlement == null ? "; pre-settled messages were dropped" : "";
                 RouteReceiver.this.fail(new ErrorCondition(cause.getCondition(), cause.getDescription() + loss));
                 if (!stopSent && !peer.isForeign()) {
-                    link().sendFlow(); // the reason must precede the outcome
+                    attachment().sendFlow(); // the reason must precede the outcome
                 }
             }
             if (settlement != null) {
@@ -499,7 +502,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     @Override
     public void onEnded(@Nullable ErrorCondition cause) {
-        senderFinished = cause != null && LinkProperties.FINISHED.equals(cause.getCondition());
+        senderFinished = cause != null && PeerProperties.FINISHED.equals(cause.getCondition());
         super.onEnded(cause);
     }
 
@@ -514,8 +517,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         if (storing > 0 && error() == null && peer.isRunning()) {
             return; // pre-settled messages are still being stored
         }
-        if (stream != null) {
-            stream().close(senderFinished);
+        if (sequence != null) {
+            sequence().close(senderFinished);
         }
         release();
     }

@@ -3,16 +3,16 @@ package io.sluicemq.bridge;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.bridge.BridgeConsumerHandle;
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.bridge.BridgeConsumerTarget;
-import io.sluicemq.api.bridge.BridgeDelivery;
-import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.LinkConsumerHandle;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.link.LinkDelivery;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
@@ -40,25 +40,25 @@ import org.apache.qpid.protonj2.types.transport.Role;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Forwards a queue's messages over one AMQP link.
+ * Forwards a queue's messages over one AMQP 1.0 link.
  *
- * <p>Invariant: numbered deliveries are sent in order and without omissions until the link ends. Between two SluiceMQ
- * brokers the sender ends the link, because only it knows when nothing is in flight.
+ * <p>Invariant: numbered deliveries are sent in order and without omissions until the attachment ends. Between two SluiceMQ
+ * brokers the sender ends the attachment, because only it knows when nothing is in flight.
  */
 @LoopOwned
-final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeConsumerTarget {
+final class RouteSender extends RouteAttachment implements PeerSender.Handler, LinkConsumerTarget {
 
     /** The allowance for the sections that are added to a message for another product. */
     private static final int ENCODING_BYTES = 1024;
 
-    /** Rejections that concern the message itself. After any other, the link backs off and sends the message again. */
+    /** Rejections that concern the message itself. After any other, the route backs off and sends the message again. */
     private static final List<Symbol> MESSAGE_ERRORS = Arrays.asList(
             LinkError.MESSAGE_SIZE_EXCEEDED, AmqpError.DECODE_ERROR, AmqpError.INVALID_FIELD,
             AmqpError.NOT_IMPLEMENTED);
 
     private static final long NO_MARK = -1;
 
-    /** Why the link is attached. */
+    /** The reason for the attachment. */
     enum Purpose {
         /** This side forwards regardless of demand. */
         PUSH,
@@ -73,12 +73,12 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private final Purpose purpose;
     private final boolean numbered;
 
-    /** Null unless the link sends from a link queue, and after a flow frame was refused. */
+    /** Null unless the attachment sends from a link queue, and after a flow frame was refused. */
     private @Nullable InterestCodec interestCodec;
     private long interestBytes;
 
     /** The peer's latest interests, until they are passed to the broker. */
-    private @Nullable List<BridgeInterest> interests;
+    private @Nullable List<LinkInterest> interests;
 
     /** The encoded patterns of the peer's latest flow frame. */
     private String topicsToHold = "";
@@ -88,9 +88,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     private boolean declared;
     private List<Settlement> settlements = new ArrayList<>(0);
-    private @Nullable PeerSender link;
+    private @Nullable PeerSender attachment;
     private @Nullable Attach remote;
-    private @Nullable BridgeConsumerHandle consumer;
+    private @Nullable LinkConsumerHandle consumer;
     private boolean attachRequested;
     private boolean started;
     private boolean resolved;
@@ -100,7 +100,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private boolean peerMayReject;
     private long mark = NO_MARK;
     private boolean hasDemand;
-    private @Nullable BridgeState remoteState;
+    private @Nullable LinkState remoteState;
     private List<String> remoteReasons = List.of();
     private List<String> flowingReasons = List.of();
     private long dispatched;
@@ -114,24 +114,24 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
     }
 
-    private PeerSender link() {
-        return requireNonNull(link);
+    private PeerSender attachment() {
+        return requireNonNull(attachment);
     }
 
     private Attach remote() {
         return requireNonNull(remote);
     }
 
-    private BridgeConsumerHandle consumer() {
+    private LinkConsumerHandle consumer() {
         return requireNonNull(consumer);
     }
 
     @Override
     public void onAttach(PeerSender attached, Attach attach) {
-        link = attached;
+        attachment = attached;
         remote = attach;
         if (interestCodec != null && consumer != null && !isStopping()) {
-            start(); // until then the link keeps only the latest flow frame, but interests may span several
+            start(); // until then the attachment keeps only the latest flow frame, but interests may span several
         }
         schedule();
     }
@@ -154,7 +154,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         } else if (purpose == Purpose.RESOLVE) {
             stop();
         } else {
-            link().updateLimit();
+            attachment().updateLimit();
             reportState();
             if (interests != null) {
                 updateLinkQueue();
@@ -164,15 +164,15 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     // ---- attach
 
-    /** A SluiceMQ peer needs the stream ID in the attach. Another product's size limit arrives only in its response. */
+    /** A SluiceMQ peer needs the sequence ID in the attach. Another product's size limit arrives only in its response. */
     private void open() {
         if (route.linkQueue() != null && !declared) {
             updateLinkQueue();
         } else if (purpose == Purpose.PULL && !route.queueExists()) {
             createQueue(remote());
-        } else if (consumer == null && (link != null || !peer.isForeign())) {
+        } else if (consumer == null && (attachment != null || !peer.isForeign())) {
             subscribe();
-        } else if (link != null) {
+        } else if (attachment != null) {
             start();
             schedule();
         } else if (!attachRequested) {
@@ -183,21 +183,21 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     private void start() {
         started = true;
-        link().start(attachFrame(), route.queue(), consumer());
+        attachment().start(attachFrame(), route.queue(), consumer());
     }
 
     private void updateLinkQueue() {
-        List<BridgeInterest> latest = interests;
+        List<LinkInterest> latest = interests;
         interests = null;
         peer.operations().updateQueue(requireNonNull(route.linkQueue()), latest, request(done -> declared = true));
     }
 
     private void subscribe() {
-        LinkProperties request = new LinkProperties(purpose == Purpose.PULL ? remote().getProperties() : null);
+        PeerProperties request = new PeerProperties(purpose == Purpose.PULL ? remote().getProperties() : null);
         // A shovel counts as a local consumer, for which a federation pulls.
         List<DemandSource> sources = peer.entry().shovel() != null
                 ? List.of(DemandSource.LOCAL)
-                : DemandCodec.decode(request.list(LinkProperties.SOURCES), peer.node());
+                : DemandCodec.decode(request.list(PeerProperties.SOURCES), peer.node());
         MessageFilter filter;
         try {
             filter = DemandCodec.filter(sources, peer::compileSelector);
@@ -206,7 +206,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             return;
         }
         hasDemand = !sources.isEmpty();
-        BridgeConsumerSpec spec = new BridgeConsumerSpec(
+        LinkConsumerSpec spec = new LinkConsumerSpec(
                 route.queue(), peer.entry().key(), peer.node(), sources, peer.entry().policy().maxHops(),
                 filter, maxMessageBytes(), numbered);
         peer.operations().subscribe(spec, this, request(handle -> consumer = handle));
@@ -223,11 +223,11 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private Attach attachFrame() {
         Attach attach = newAttach(Role.SENDER).setInitialDeliveryCount(0);
         if (!peer.isForeign()) {
-            attach.setProperties(new LinkProperties()
-                    .put(LinkProperties.STREAM, numbered ? consumer().streamId() : null)
-                    .put(LinkProperties.CREATE, route.demand() == null ? null : route.demand().durable())
-                    .put(LinkProperties.HOLDS_TOPICS, route.linkQueue() == null ? null : true)
-                    .put(LinkProperties.RESOLVE_ONLY, purpose == Purpose.RESOLVE)
+            attach.setProperties(new PeerProperties()
+                    .put(PeerProperties.SEQUENCE, numbered ? consumer().sequenceId() : null)
+                    .put(PeerProperties.CREATE, route.demand() == null ? null : route.demand().durable())
+                    .put(PeerProperties.HOLDS_TOPICS, route.linkQueue() == null ? null : true)
+                    .put(PeerProperties.RESOLVE_ONLY, purpose == Purpose.RESOLVE)
                     .map());
         } else if (addressesEachMessage()) {
             attach.setTarget(new Target());
@@ -258,31 +258,31 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (peer.isForeign() || finished) {
             return;
         }
-        LinkProperties properties = new LinkProperties(flow.getProperties());
+        PeerProperties properties = new PeerProperties(flow.getProperties());
         try {
-            mark = properties.number(LinkProperties.MARK, 0, Long.MAX_VALUE);
-            if (interestCodec != null && interestCodec.decode(properties) instanceof List<BridgeInterest> complete) {
+            mark = properties.number(PeerProperties.MARK, 0, Long.MAX_VALUE);
+            if (interestCodec != null && interestCodec.decode(properties) instanceof List<LinkInterest> complete) {
                 interests = complete;
             }
             chargeInterests();
-            String state = properties.text(LinkProperties.STATE);
-            remoteState = state == null ? null : BridgeState.valueOf(state);
+            String state = properties.text(PeerProperties.STATE);
+            remoteState = state == null ? null : LinkState.valueOf(state);
         } catch (IllegalArgumentException e) {
             discardInterests();
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
             return;
         }
         if (route.linkQueue() != null) {
-            topicsToHold = Objects.requireNonNullElse(properties.text(LinkProperties.HELD_TOPICS), "");
+            topicsToHold = Objects.requireNonNullElse(properties.text(PeerProperties.HELD_TOPICS), "");
             holdTopics();
         }
-        peerMayReject = properties.flag(LinkProperties.MAY_REJECT);
-        remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));
-        if (properties.flag(LinkProperties.DEMAND) != hasDemand) {
+        peerMayReject = properties.flag(PeerProperties.MAY_REJECT);
+        remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(PeerProperties.REASONS));
+        if (properties.flag(PeerProperties.DEMAND) != hasDemand) {
             hasDemand = !hasDemand;
             consumer().demand(hasDemand);
         }
-        String stop = properties.text(LinkProperties.STOP);
+        String stop = properties.text(PeerProperties.STOP);
         if (stop != null && stop.isEmpty()) {
             stop();
         } else if (stop != null) {
@@ -315,21 +315,21 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private void reportState() {
         route.onEstablished();
         if (purpose == Purpose.PULL && !hasDemand) {
-            route.setState(BridgeState.NO_DEMAND, List.of());
+            route.setState(LinkState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
-        } else if (link instanceof LocalPeerSender local && local.blockedOn() instanceof String reason) {
-            route.setState(BridgeState.NO_CREDIT, List.of("the link is blocked: " + reason));
+        } else if (attachment instanceof LocalPeerSender local && local.blockedOn() instanceof String reason) {
+            route.setState(LinkState.NO_CREDIT, List.of("the link is blocked: " + reason));
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
-            route.setState(BridgeState.NO_CREDIT, List.of("the peer grants no credit"));
+            route.setState(LinkState.NO_CREDIT, List.of("the peer grants no credit"));
         } else {
-            route.setState(BridgeState.FLOWING, flowingReasons);
+            route.setState(LinkState.FLOWING, flowingReasons);
         }
     }
 
     @Override
     long credit() {
-        return started && !isEnded() ? link().remainingCredit() : 0;
+        return started && !isEnded() ? attachment().remainingCredit() : 0;
     }
 
     @Override
@@ -342,11 +342,11 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     @Override
     public void deliver(Delivery delivery) {
         dispatched++;
-        link().deliver(delivery);
+        attachment().deliver(delivery);
     }
 
-    private static BridgeDelivery bridged(Delivery delivery) {
-        return (BridgeDelivery) LargeMessageConverter.unwrap(delivery);
+    private static LinkDelivery bridged(Delivery delivery) {
+        return (LinkDelivery) LargeMessageConverter.unwrap(delivery);
     }
 
     @Override
@@ -391,7 +391,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         ErrorCondition cause = outcome instanceof Rejected rejected ? rejected.getError() : null;
         if (peer.dialect().isUnroutable(outcome)) {
             // A retry would keep the messages for the exchange's other routes waiting behind this one.
-            boolean alone = route.linkQueue() instanceof BridgeQueueSpec topic
+            boolean alone = route.linkQueue() instanceof LinkQueueSpec topic
                     && !peer.operations().hasSingleRoute(requireNonNull(topic.pattern()));
             cause = new ErrorCondition(alone ? AmqpError.INVALID_FIELD : AmqpError.NOT_FOUND,
                     "the peer routed a message to no queue; check its queues and bindings");
@@ -409,13 +409,13 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             } else if (peer.isForeign()) {
                 fail(new ErrorCondition(LinkError.DETACH_FORCED, "the peer refused a message without giving a reason"));
             } else {
-                stop(); // an earlier refusal has stopped the stream
+                stop(); // an earlier refusal has stopped the sequence
             }
             settleLater(delivery, outcome == null ? Outcome.REQUEUED : Outcome.RELEASED);
         }
     }
 
-    /** A numbered delivery is unsent only when the link ends, and then becomes in doubt with the others. */
+    /** A numbered delivery is unsent only when the attachment ends, and then becomes in doubt with the others. */
     @Override
     public void onUnsent(Delivery delivery) {
         if (bridged(delivery).number() == 0) {
@@ -446,7 +446,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     @Override
     public void onExcludedByPath() {
-        // A link on demand takes such messages as soon as no local consumer does.
+        // An attachment on demand takes such messages as soon as no local consumer does.
         if (purpose == Purpose.PUSH && !hasDemand && flowingReasons.isEmpty()) {
             flowingReasons = List.of("skips messages that came from the peer or have reached max-hops ("
                     + peer.entry().policy().maxHops() + "); they stay in the queue");
@@ -465,16 +465,16 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
                 finished = true;
                 consumer().finish(request(result -> nothingInDoubt = result));
             }
-        } else if (isEnded() || (link == null && !attachRequested)) {
+        } else if (isEnded() || (attachment == null && !attachRequested)) {
             if (numbered && consumer != null) {
                 route.setInDoubt(!nothingInDoubt);
             }
             discardInterests();
             release();
-        } else if (link != null) {
+        } else if (attachment != null) {
             // Until the peer has sent its mark, a delayed attach and detach could erase that of a newer connection.
             boolean forgetMark = error() == null && resolved && nothingInDoubt;
-            link().close(forgetMark ? new ErrorCondition(LinkProperties.FINISHED, null) : error());
+            attachment().close(forgetMark ? new ErrorCondition(PeerProperties.FINISHED, null) : error());
         }
     }
 
@@ -497,7 +497,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     @Override
     public long sentBytes() {
-        return link == null ? 0 : link().sentBytes();
+        return attachment == null ? 0 : attachment().sentBytes();
     }
 
     /** An incomplete set of interests counts as connection memory, until topology memory covers the complete one. */

@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.base.Loop;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -8,12 +8,12 @@ import org.jspecify.annotations.Nullable;
 /** A configured entry, or one that a connected peer runs here. Call {@link #status} and {@link #stop} on its loop. */
 interface RunningEntry {
 
-    BridgeEntry entry();
+    LinkEntry entry();
 
     Loop loop();
 
     /** @param outgoingQueue the only route to include; null for all routes */
-    BridgeStatus status(@Nullable String outgoingQueue);
+    LinkStatus status(@Nullable String outgoingQueue);
 
     /**
      * Waits briefly for deliveries to be settled, then closes the connection. Idempotent.

@@ -2,11 +2,11 @@ package io.sluicemq.bridge;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.DemandSource;
-import io.sluicemq.api.bridge.FederatedResources;
-import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.FederatedResources;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.link.QueueDemand;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WildcardPattern;
@@ -21,7 +21,7 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection's routes for topics and replies. The sender attaches a link for each of its link queues, and the
+ * One connection's routes for topics and replies. The sender opens an attachment for each of its link queues, and the
  * receiver answers with its interests. From another product, the receiver subscribes while it has subscribers.
  */
 @LoopOwned
@@ -30,27 +30,27 @@ final class TopicRoutes {
     /** The capability of a link queue's termini. */
     static final Symbol CAPABILITY = Symbol.valueOf("topic");
 
-    /** The target address of the link for replies. It has an empty word, so it is not a valid pattern. */
+    /** The target address of the attachment for replies. It has an empty word, so it is not a valid pattern. */
     private static final String REPLIES = ".replies";
 
-    private final BridgedPeer peer;
+    private final LinkedPeer peer;
 
     /** The incoming topic and reply routes that the peer is allowed to use, by target address. */
-    private final Map<String, BridgeQueueSpec> incoming = new HashMap<>();
+    private final Map<String, LinkQueueSpec> incoming = new HashMap<>();
 
-    TopicRoutes(BridgedPeer peer) {
+    TopicRoutes(LinkedPeer peer) {
         this.peer = peer;
     }
 
     void start() {
-        BridgeEntry entry = peer.entry();
-        BridgedTopics names = new BridgedTopics(entry);
+        LinkEntry entry = peer.entry();
+        LinkedTopics names = new LinkedTopics(entry);
         if (!peer.isForeign()) {
-            BridgeQueueSpec replies = names.replies(peer.node(), peer.newLinkName() + peer.session());
+            LinkQueueSpec replies = names.replies(peer.node(), peer.newAttachmentName() + peer.session());
             incoming.put(REPLIES, replies);
             peer.route(replies, REPLIES, true).setDemand(demand(false));
         }
-        for (BridgeQueueSpec topics : names.topics(peer.node(), peer.isForeign())) {
+        for (LinkQueueSpec topics : names.topics(peer.node(), peer.isForeign())) {
             String address = peer.dialect().topicAddress(requireNonNull(topics.pattern()));
             if (entry.transfers(true)) {
                 peer.route(topics, address, true).setDemand(demand(false));
@@ -75,7 +75,7 @@ final class TopicRoutes {
         Set<String> bound = new HashSet<>();
         peer.operations().watchInterests(specOf(AddressOperations.TOPIC_EXCHANGE), interests -> {
             Set<String> now =
-                    interests.stream().map(BridgeInterest::exchange).distinct().filter(federated::includesExchange)
+                    interests.stream().map(LinkInterest::exchange).distinct().filter(federated::includesExchange)
                             .collect(Collectors.toSet());
             bound.addAll(now);
             bound.forEach(exchange -> peer.route(specOf(exchange),
@@ -86,16 +86,16 @@ final class TopicRoutes {
     }
 
     /** The keys of {@code amq.topic} are topics themselves, so its specification includes every topic. */
-    private BridgeQueueSpec specOf(String exchange) {
+    private LinkQueueSpec specOf(String exchange) {
         boolean all = exchange.equals(AddressOperations.TOPIC_EXCHANGE);
         Predicate<String> topics = topic -> all || topic.equals(exchange);
-        return new BridgeQueueSpec(BridgeQueueSpec.PREFIX, peer.entry().key(), peer.node(),
+        return new LinkQueueSpec(LinkQueueSpec.PREFIX, peer.entry().key(), peer.node(),
                 peer.entry().policy().maxHops(),
                 all ? "#" : exchange, topics, topics, _ -> false, false, true);
     }
 
     /** Returns the local exchange of a route that a policy federates. */
-    static String federatedExchange(BridgeQueueSpec spec) {
+    static String federatedExchange(LinkQueueSpec spec) {
         return "#".equals(spec.pattern()) ? AddressOperations.TOPIC_EXCHANGE : requireNonNull(spec.pattern());
     }
 
@@ -104,7 +104,7 @@ final class TopicRoutes {
         String virtualHost = peer.session().virtualHost();
         String link = peer.entry().key();
         peer.environment().broker().retireLinkQueues(peer.loop(), (host, queue) -> host.equals(virtualHost)
-                && link.equals(BridgeQueueSpec.linkOf(queue))
+                && link.equals(LinkQueueSpec.linkOf(queue))
                 && obsolete.test(queue.name()));
     }
 
@@ -112,14 +112,14 @@ final class TopicRoutes {
         return new QueueDemand(false, subscribers ? List.of(DemandSource.LOCAL) : List.of(), 0, 0, 0, 0);
     }
 
-    /** Returns what the peer's sending link carries, or null if it comes from an ordinary queue. */
+    /** Returns what the peer's sending attachment carries, or null if it comes from an ordinary queue. */
     @Nullable
-    BridgeQueueSpec incoming(String source, String target) {
-        return source.startsWith(BridgeQueueSpec.PREFIX) ? incoming.get(target) : null;
+    LinkQueueSpec incoming(String source, String target) {
+        return source.startsWith(LinkQueueSpec.PREFIX) ? incoming.get(target) : null;
     }
 
     /** Returns the name under which operators see a route. An incoming one has no local queue. */
-    static String routeName(BridgeQueueSpec spec, boolean outgoing) {
+    static String routeName(LinkQueueSpec spec, boolean outgoing) {
         if (outgoing) {
             return spec.queue();
         }

@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import java.util.List;
@@ -10,8 +10,8 @@ import java.util.function.Supplier;
 /**
  * Reports why a receiver withholds credit, to its route and to the sender.
  *
- * <p>A busy link runs out of credit many times per second, and a full queue with a slow consumer grants one credit at a
- * time. The reported state is therefore sampled after a delay, and only while the link is or was without credit.
+ * <p>A busy attachment runs out of credit many times per second, and a full queue with a slow consumer grants one credit at a
+ * time. The reported state is therefore sampled after a delay, and only while the attachment is or was without credit.
  */
 @LoopOwned
 final class WithheldCreditReporter {
@@ -23,18 +23,18 @@ final class WithheldCreditReporter {
     private static final long NANOS_PER_ROUTE = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final QueueRoute route;
-    private final BridgedPeer peer;
-    private final Supplier<BridgeState> state;
+    private final LinkedPeer peer;
+    private final Supplier<LinkState> state;
     private final Supplier<String> blockedOn;
     private final Runnable onChanged;
     private final OneShotTimer timer;
-    private BridgeState reported = BridgeState.FLOWING;
+    private LinkState reported = LinkState.FLOWING;
     private List<String> reasons = List.of();
     private boolean describing;
     private boolean closed;
 
     WithheldCreditReporter(
-            QueueRoute route, Supplier<BridgeState> state, Supplier<String> blockedOn, Runnable onChanged) {
+            QueueRoute route, Supplier<LinkState> state, Supplier<String> blockedOn, Runnable onChanged) {
         this.route = route;
         this.peer = route.peer();
         this.state = state;
@@ -44,20 +44,20 @@ final class WithheldCreditReporter {
     }
 
     void update() {
-        BridgeState now = state.get();
-        if (now == BridgeState.NO_DEMAND || reported == BridgeState.NO_DEMAND) {
-            report(now == BridgeState.NO_DEMAND ? now : BridgeState.FLOWING, List.of());
+        LinkState now = state.get();
+        if (now == LinkState.NO_DEMAND || reported == LinkState.NO_DEMAND) {
+            report(now == LinkState.NO_DEMAND ? now : LinkState.FLOWING, List.of());
         }
         route.setState(reported, reasons);
-        if (!describing && (now != reported || now == BridgeState.NO_CREDIT)) {
+        if (!describing && (now != reported || now == LinkState.NO_CREDIT)) {
             long refresh = Math.max(REFRESH_NANOS, peer.fullRoutes() * NANOS_PER_ROUTE);
-            timer.start(reported == BridgeState.FLOWING ? FIRST_NANOS : refresh, this::sample);
+            timer.start(reported == LinkState.FLOWING ? FIRST_NANOS : refresh, this::sample);
         }
     }
 
     private void sample() {
-        BridgeState now = state.get();
-        if (now != BridgeState.NO_CREDIT) {
+        LinkState now = state.get();
+        if (now != LinkState.NO_CREDIT) {
             report(now, List.of());
             update();
             return;
@@ -73,29 +73,29 @@ final class WithheldCreditReporter {
         }));
     }
 
-    private void report(BridgeState newState, List<String> newReasons) {
+    private void report(LinkState newState, List<String> newReasons) {
         if (newState != reported || !newReasons.equals(reasons)) {
             peer.addFullRoutes(
-                    (newState == BridgeState.NO_CREDIT ? 1 : 0) - (reported == BridgeState.NO_CREDIT ? 1 : 0));
+                    (newState == LinkState.NO_CREDIT ? 1 : 0) - (reported == LinkState.NO_CREDIT ? 1 : 0));
             reported = newState;
             reasons = newReasons;
             onChanged.run();
         }
     }
 
-    void write(LinkProperties flow) {
-        if (reported != BridgeState.FLOWING) {
+    void write(PeerProperties flow) {
+        if (reported != LinkState.FLOWING) {
             List<String> sent = reasons;
-            while (!LinkProperties.fits(String.join(",", sent), peer.connection().maxFrameBytes())) {
+            while (!PeerProperties.fits(String.join(",", sent), peer.connection().maxFrameBytes())) {
                 sent = sent.subList(0, sent.size() - 1);
             }
-            flow.put(LinkProperties.STATE, reported).putList(LinkProperties.REASONS, sent);
+            flow.put(PeerProperties.STATE, reported).putList(PeerProperties.REASONS, sent);
         }
     }
 
     void close() {
         closed = true;
         timer.cancel();
-        report(BridgeState.FLOWING, List.of());
+        report(LinkState.FLOWING, List.of());
     }
 }

@@ -2,8 +2,8 @@ package io.sluicemq.bridge;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.bridge.DemandSource;
-import io.sluicemq.api.bridge.QueueDemand;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.QueueDemand;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

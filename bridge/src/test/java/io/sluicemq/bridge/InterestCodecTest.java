@@ -3,7 +3,7 @@ package io.sluicemq.bridge;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.link.LinkInterest;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -19,9 +19,9 @@ class InterestCodecTest {
     @ParameterizedTest
     @ValueSource(ints = {0, 1, 200})
     void shouldReportASetOnlyWhenItIsComplete(int size) {
-        List<BridgeInterest> all = new ArrayList<>();
+        List<LinkInterest> all = new ArrayList<>();
         for (int i = 0; i < size; i++) {
-            all.add(new BridgeInterest("", "%2C,".repeat(i % 5), i % 2 == 0, List.of("a:/", "b:," + i)));
+            all.add(new LinkInterest("", "%2C,".repeat(i % 5), i % 2 == 0, List.of("a:/", "b:," + i)));
         }
 
         assertThat(InterestCodec.encode(all).stream().map(codec::decode).filter(Objects::nonNull)).containsExactly(all);
@@ -30,15 +30,15 @@ class InterestCodecTest {
     @Test
     void shouldRejectMalformedAndOversizedSets() {
         for (String part : List.of("x", ",".repeat(5 << 20))) {
-            assertThatThrownBy(() -> codec.decode(new LinkProperties().put(LinkProperties.key("interests"), part)))
+            assertThatThrownBy(() -> codec.decode(new PeerProperties().put(PeerProperties.key("interests"), part)))
                     .isInstanceOf(IllegalArgumentException.class);
         }
     }
 
     @Test
     void shouldReportTheMemoryOfAnIncompleteSet() {
-        List<LinkProperties> parts =
-                InterestCodec.encode(Collections.nCopies(200, new BridgeInterest("x", "key", true, List.of("a"))));
+        List<PeerProperties> parts =
+                InterestCodec.encode(Collections.nCopies(200, new LinkInterest("x", "key", true, List.of("a"))));
 
         parts.subList(0, parts.size() - 1).forEach(codec::decode);
         assertThat(codec.heapBytes()).isGreaterThan(20_000);

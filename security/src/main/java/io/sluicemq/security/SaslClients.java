@@ -2,8 +2,8 @@ package io.sluicemq.security;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.base.Loop;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -16,7 +16,7 @@ public final class SaslClients implements SaslClientExchange.Factory, AutoClosea
     private final SaltedPasswordCache passwords = new SaltedPasswordCache(new PasswordHashExecutor());
 
     @Override
-    public @Nullable SaslClientExchange begin(BridgePeerConfig peer, List<String> offered, Loop loop) {
+    public @Nullable SaslClientExchange begin(LinkPeerConfig peer, List<String> offered, Loop loop) {
         if (peer.user() == null) {
             if (peer.tls().key() != null && offered.contains("EXTERNAL")) {
                 return new SingleResponse("EXTERNAL", "");

@@ -5,7 +5,7 @@ import static io.sluicemq.security.ScramMessageParser.bytes;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.base.Loop;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;

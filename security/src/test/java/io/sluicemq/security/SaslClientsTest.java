@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -64,8 +64,8 @@ class SaslClientsTest {
         ", PLAIN,"
     })
     void shouldChooseTheStrongestMechanismForTheCredentials(String user, String offered, String expected) {
-        BridgePeerConfig peer =
-                new BridgePeerConfig(List.of(), user, user, BridgeTlsConfig.DEFAULT, null, null, Duration.ZERO);
+        LinkPeerConfig peer =
+                new LinkPeerConfig(List.of(), user, user, LinkTlsConfig.DEFAULT, null, null, Duration.ZERO);
         try (SaslClients clients = new SaslClients()) {
             SaslClientExchange chosen = clients.begin(peer, List.of(offered.split(" ")), loops.get(0));
 

@@ -7,7 +7,7 @@ import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.blocking.BlockingEpisodes;
-import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
@@ -363,8 +363,8 @@ final class BrokerRuntime {
         return Objects.requireNonNull(users);
     }
 
-    BridgeAdmin links() {
-        return node == null ? requireServing().links() : EngineProxy.of(BridgeAdmin.class, this, EngineRuntime::links);
+    LinkAdmin links() {
+        return node == null ? requireServing().links() : EngineProxy.of(LinkAdmin.class, this, EngineRuntime::links);
     }
 
     /** Empty unless the broker is a shard, and on a cluster node that does not lead. */

@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterOptions;
@@ -62,8 +62,8 @@ final class ClientRouter implements CoreClusterView {
         Protocol refusal = new CoreRefusal();
         this.relay = new ClientRelay(localNode(), loops.all(), connector, refusal);
         this.clientUri = listeners.stream()
-                .map(each -> new BridgeUrl(each.tls() != null, config.ownAddress().host(), each.address().getPort()))
-                .map(BridgeUrl::toString)
+                .map(each -> new LinkUrl(each.tls() != null, config.ownAddress().host(), each.address().getPort()))
+                .map(LinkUrl::toString)
                 .findFirst()
                 .orElse("");
         Protocol protocol = switch (config.followerClients()) {
@@ -105,7 +105,7 @@ final class ClientRouter implements CoreClusterView {
         if (node == null || address == null) {
             return null;
         }
-        BridgeUrl url = new BridgeUrl(config.serverTls() != null, address.host(), address.forwardPort());
+        LinkUrl url = new LinkUrl(config.serverTls() != null, address.host(), address.forwardPort());
         return new ClientRelay.Leader(node, url, config.clientTls());
     }
 
@@ -135,7 +135,7 @@ final class ClientRouter implements CoreClusterView {
         Map<String, String> uris = new TreeMap<>(next);
         uris.put(localNode(), clientUri);
         List<Node> working = new ArrayList<>();
-        uris.forEach((node, uri) -> BridgeUrl.parse(uri).ifPresent(reported -> working.add(new Node(
+        uris.forEach((node, uri) -> LinkUrl.parse(uri).ifPresent(reported -> working.add(new Node(
                 node, config.clientUris().getOrDefault(node, reported), config.clientUris().containsKey(node)))));
         if (!working.equals(nodes)) {
             nodes = working;

@@ -1,6 +1,6 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
@@ -131,7 +131,7 @@ final class ConfigReloader {
         shards = next;
     }
 
-    synchronized List<BridgeConfig> links() {
+    synchronized List<LinkConfig> links() {
         return current.links();
     }
 
@@ -142,7 +142,7 @@ final class ConfigReloader {
     /** Also reports entries whose keys are unchanged but whose password or TLS files have new contents. */
     private void reloadLinks(ReloadableConfig.LoadedConfig next, List<String> applied) {
         runtime.serving().ifPresent(engine -> engine.applyLinks(next.links()));
-        for (BridgeConfig link : next.links()) {
+        for (LinkConfig link : next.links()) {
             String key = link.policy().mode().kind() + "s";
             if (!current.links().contains(link) && !applied.contains(key)) {
                 applied.add(key);

@@ -3,13 +3,13 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
-import io.sluicemq.bridge.BridgeEngine;
-import io.sluicemq.bridge.BridgeEnvironment;
+import io.sluicemq.bridge.LinkEngine;
+import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
 import io.sluicemq.broker.settings.config.BrokerConfig;
@@ -93,13 +93,13 @@ final class EngineRuntime {
     private @Nullable PeerManagement management;
     private final SaslClients linkLogins = new SaslClients();
     private @Nullable TcpConnector linkConnector;
-    private @Nullable BridgeEngine links;
+    private @Nullable LinkEngine links;
     private @Nullable ProtocolFactory protocolFactory;
     private List<Protocol> messagingProtocols = List.of();
     private @Nullable List<Protocol> protocols;
 
-    private volatile List<BridgeConfig> configuredLinks = List.of();
-    private volatile List<BridgeConfig> parameterLinks = List.of();
+    private volatile List<LinkConfig> configuredLinks = List.of();
+    private volatile List<LinkConfig> parameterLinks = List.of();
     /** Null unless the broker is a shard. */
     private volatile @Nullable ShardRuntime shards;
 
@@ -153,7 +153,7 @@ final class EngineRuntime {
         management = new PeerManagement(operations, engine.brokerId(), ProductVersion.get(), CoreProvider::toSelector);
         engine.startServices(Amqp10MessageFormat::message, management);
         linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
-        links = new BridgeEngine(new BridgeEnvironment(
+        links = new LinkEngine(new LinkEnvironment(
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
                 linkConnector, linkLogins, factory.formats(), System.nanoTime(),
                 config.limits().absentPeerTimeout(),
@@ -186,7 +186,7 @@ final class EngineRuntime {
         return Objects.requireNonNull(operations);
     }
 
-    BridgeEngine links() {
+    LinkEngine links() {
         return Objects.requireNonNull(links);
     }
 
@@ -195,7 +195,7 @@ final class EngineRuntime {
     }
 
     /** Starts to connect to the other shards. Call before the listeners use {@link #protocols}. */
-    void joinShards(ShardRuntime joined, List<BridgeConfig> configs) {
+    void joinShards(ShardRuntime joined, List<LinkConfig> configs) {
         configuredLinks = configs;
         shards = joined;
         joined.start();
@@ -263,18 +263,18 @@ final class EngineRuntime {
     }
 
     /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
-    void applyLinks(List<BridgeConfig> configs) {
+    void applyLinks(List<LinkConfig> configs) {
         configuredLinks = configs;
         refreshLinks();
         shards().ifPresent(each -> each.catalog().onCopiesChanged());
     }
 
-    List<BridgeConfig> configuredLinks() {
+    List<LinkConfig> configuredLinks() {
         return configuredLinks;
     }
 
     /** Sets the shovels and upstreams for the next {@link #refreshLinks}, and returns whether they have changed. */
-    boolean setParameterLinks(List<BridgeConfig> configs) {
+    boolean setParameterLinks(List<LinkConfig> configs) {
         boolean changed = !configs.equals(parameterLinks);
         parameterLinks = configs;
         return changed;
@@ -282,8 +282,8 @@ final class EngineRuntime {
 
     /** A shard runs only the entries of its own virtual hosts. */
     synchronized void refreshLinks() {
-        List<BridgeConfig> all = Stream.concat(configuredLinks.stream(), parameterLinks.stream()).toList();
-        List<BridgeConfig> running =
+        List<LinkConfig> all = Stream.concat(configuredLinks.stream(), parameterLinks.stream()).toList();
+        List<LinkConfig> running =
                 all.stream().filter(each -> shards == null || shards.serves(each.virtualHost())).toList();
         await(_ -> links().apply(all, running), "applying bridges and federations");
     }

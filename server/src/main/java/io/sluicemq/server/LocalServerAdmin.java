@@ -20,7 +20,7 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.blocking.BlockingEpisodes;
-import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
@@ -107,7 +107,7 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public BridgeAdmin links() {
+    public LinkAdmin links() {
         return broker.links();
     }
 

@@ -5,7 +5,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.Protocol;
-import io.sluicemq.bridge.BridgeEngine;
+import io.sluicemq.bridge.LinkEngine;
 import io.sluicemq.broker.settings.options.Conventions;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
@@ -38,7 +38,7 @@ final class ProtocolFactory {
 
     /** @param virtualHosts a live, thread-safe view */
     ProtocolFactory(
-            ServerConfig config, Set<String> virtualHosts, CoreClusterView cluster, Supplier<BridgeEngine> links) {
+            ServerConfig config, Set<String> virtualHosts, CoreClusterView cluster, Supplier<LinkEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
                 new Amqp010Provider(), new CoreProvider(cluster, EmbeddedAmqp10Decoder::new), new OpenWireProvider(),
                 new StompProvider(config.stomp()), new MqttProvider(config.mqtt()));

@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.bridge.BridgeConfig;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkTlsConfig;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -10,9 +10,9 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.security.IdentityProvider;
 import io.sluicemq.security.UserAccountsSnapshot;
-import io.sluicemq.server.config.BridgeConfigReader;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.ClusterConfigReader;
+import io.sluicemq.server.config.LinkConfigReader;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.ShardsConfig;
@@ -74,7 +74,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             @Nullable UsersFileContents stored,
-            UserAccountsSnapshot users, List<BridgeConfig> links, @Nullable ClusterConfig cluster,
+            UserAccountsSnapshot users, List<LinkConfig> links, @Nullable ClusterConfig cluster,
             List<IdentityProvider.Settings> identityProviders, @Nullable ShardsConfig shards) {
 
         /** Null for plain HTTP. */
@@ -87,7 +87,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         Map<String, Instant> tlsExpiries() {
             Map<String, Instant> all = new HashMap<>();
             tls.forEach((name, each) -> all.put(name.equals(HTTP) ? "http" : "listeners." + name, each.validUntil()));
-            BiConsumer<String, BridgeTlsConfig> add = (section, files) -> TlsFiles
+            BiConsumer<String, LinkTlsConfig> add = (section, files) -> TlsFiles
                     .expiry(files.chain(), files.trusted()).ifPresent(expiry -> all.put(section, expiry));
             links.forEach(link -> add.accept(link.policy().mode().kind() + "s." + link.name(), link.peer().tls()));
             if (cluster != null) {
@@ -131,7 +131,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         ClusterConfig cluster = ClusterConfigReader.read(settings, config, ProductVersion.get());
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
-                BridgeConfigReader.read(settings), cluster, IdentityProviderConfig.read(settings),
+                LinkConfigReader.read(settings), cluster, IdentityProviderConfig.read(settings),
                 ShardsConfig.read(settings));
     }
 

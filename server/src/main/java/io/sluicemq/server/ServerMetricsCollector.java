@@ -8,7 +8,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.base.resource.ResourceUsage;
 import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import io.sluicemq.server.config.declaration.PolicyMapper;
@@ -50,7 +50,7 @@ final class ServerMetricsCollector {
     }
 
     private CompletableFuture<ServerMetricsSnapshot> collect(
-            NettyLoopGroup loops, Optional<Journal> journal, CompletableFuture<List<BridgeStatus>> links) {
+            NettyLoopGroup loops, Optional<Journal> journal, CompletableFuture<List<LinkStatus>> links) {
         Map<String, ListenerMetrics> counted = new LinkedHashMap<>();
         runtime.listeners().forEach((name, listener) -> counted.put(name, of(listener.counters())));
         List<PolicyMetrics> policies = runtime.settings().stored().policies().stream()

@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.TopologyDeclarations;
-import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.shard.Placement;
@@ -204,7 +204,7 @@ final class ShardRuntime implements CatalogReplica.Host {
     @Override
     public Map<String, List<String>> links() {
         return engine.configuredLinks().stream().collect(Collectors.groupingBy(
-                BridgeConfig::virtualHost, Collectors.mapping(BridgeConfig::name, Collectors.toList())));
+                LinkConfig::virtualHost, Collectors.mapping(LinkConfig::name, Collectors.toList())));
     }
 
     @Override

@@ -4,7 +4,7 @@ import io.sluicemq.api.admin.LinkParameter;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.link.LinkConfig;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.LogEvent;
@@ -594,7 +594,7 @@ final class SharedSettings {
     }
 
     /** Returns the entries that run the stored shovels and upstreams. */
-    List<BridgeConfig> parameterLinks() {
+    List<LinkConfig> parameterLinks() {
         State now = state;
         return now.stored().linkParameters().stream()
                 .filter(each -> now.effective().virtualHosts().contains(each.virtualHost()))

@@ -3,7 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.UserDirectory;
@@ -177,7 +177,7 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /** The status of the bridges and federations, including those that other brokers run on this one. */
-    public List<BridgeStatus> links() {
+    public List<LinkStatus> links() {
         runtime.requireRunning();
         return BrokerRuntime.await(runtime.links().status(), "collecting the status of links");
     }

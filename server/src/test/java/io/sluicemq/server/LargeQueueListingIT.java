@@ -13,7 +13,7 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
@@ -171,7 +171,7 @@ class LargeQueueListingIT {
                         ProvisioningAdmin.class.getClassLoader(), new Class<?>[] {ProvisioningAdmin.class},
                         (proxy, method, arguments) -> new ProvisioningAdmin.AppliedPolicies(null, null, Map.of())),
                 "links", Proxy.newProxyInstance(
-                        BridgeAdmin.class.getClassLoader(), new Class<?>[] {BridgeAdmin.class},
+                        LinkAdmin.class.getClassLoader(), new Class<?>[] {LinkAdmin.class},
                         (proxy, method, arguments) -> CompletableFuture.completedFuture(List.of())),
                 "resources", List.of(),
                 "login", CompletableFuture.completedFuture(new AdminLogin(ANN.user(), Optional.of(AdminRole.MONITOR))));

@@ -3,11 +3,11 @@ package io.sluicemq.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.bridge.BridgeConfig;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgePolicy;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkPolicy;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.server.config.EffectiveConfigWriter;
 import io.sluicemq.server.config.format.ConfigException;
@@ -33,13 +33,13 @@ class LinkConfigTest {
 
     @Test
     void shouldApplyTheDefaults() throws Exception {
-        assertThat(load(BRIDGE.formatted("queues: [q]")).links()).containsExactly(new BridgeConfig(
+        assertThat(load(BRIDGE.formatted("queues: [q]")).links()).containsExactly(new LinkConfig(
                 "to-b", "/",
-                new BridgePeerConfig(List.of(new BridgeUrl(false, "b", 5672)), null, null, BridgeTlsConfig.DEFAULT,
+                new LinkPeerConfig(List.of(new LinkUrl(false, "b", 5672)), null, null, LinkTlsConfig.DEFAULT,
                         null,
                         null, Duration.ofSeconds(5)),
-                new BridgePolicy(BridgePolicy.Mode.BRIDGE_ON_DEMAND, List.of("q"), List.of(), List.of(),
-                        BridgePolicy.DispatchType.ALWAYS_SYNC, 0, 1000, false, 1),
+                new LinkPolicy(LinkPolicy.Mode.BRIDGE_ON_DEMAND, List.of("q"), List.of(), List.of(),
+                        LinkPolicy.DispatchType.ALWAYS_SYNC, 0, 1000, false, 1),
                 null));
     }
 
@@ -55,13 +55,13 @@ class LinkConfigTest {
                      in-doubt-timeout: 1h, tls: {min-version: "1.3"}}
                 """.formatted(password);
 
-        assertThat(load(yaml).links()).containsExactly(new BridgeConfig(
+        assertThat(load(yaml).links()).containsExactly(new LinkConfig(
                 "f", "v",
-                new BridgePeerConfig(List.of(new BridgeUrl(true, "old_1", 5671), new BridgeUrl(true, "::1", 7)), "u",
-                        "hunter2", new BridgeTlsConfig(List.of(), List.of(), null, List.of("TLSv1.3")), "r", "a.{name}",
+                new LinkPeerConfig(List.of(new LinkUrl(true, "old_1", 5671), new LinkUrl(true, "::1", 7)), "u",
+                        "hunter2", new LinkTlsConfig(List.of(), List.of(), null, List.of("TLSv1.3")), "r", "a.{name}",
                         Duration.ofSeconds(1)),
-                new BridgePolicy(BridgePolicy.Mode.FEDERATION, List.of("q"), List.of("x"), List.of("t"),
-                        BridgePolicy.DispatchType.ALWAYS_SYNC, 1024, 5, true, 3),
+                new LinkPolicy(LinkPolicy.Mode.FEDERATION, List.of("q"), List.of("x"), List.of("t"),
+                        LinkPolicy.DispatchType.ALWAYS_SYNC, 1024, 5, true, 3),
                 Duration.ofHours(1)));
     }
 
@@ -73,7 +73,7 @@ class LinkConfigTest {
                 ConfigOverrideParser.commandLine("--set", List.of("bridges[to-b].user=ann")));
 
         assertThat(loaded.links().getFirst().peer())
-                .extracting(BridgePeerConfig::user, BridgePeerConfig::password)
+                .extracting(LinkPeerConfig::user, LinkPeerConfig::password)
                 .containsExactly("ann", "hunter2");
         assertThat(loaded.links().toString() + ConfigTree.flatten(loaded.settings())
                 + EffectiveConfigWriter.of(loaded.settings(), StandaloneServer.OPTIONS)).doesNotContain("hunter2");

@@ -3,7 +3,7 @@ package io.sluicemq.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.server.config.ShardsConfig;
@@ -41,8 +41,8 @@ class ShardsConfigTest {
                 ConfigOverrideParser.environment(Map.of("SLUICEMQ__SHARDS__NAME", "b"))).shards();
 
         assertThat(config.list()).isEqualTo(new ShardList("b", "a", List.of(
-                new ShardList.Shard("a", List.of(new BridgeUrl(false, "127.0.0.1", 5672)), List.of(), false),
-                new ShardList.Shard("b", List.of(new BridgeUrl(true, "b", 5671)), false))));
+                new ShardList.Shard("a", List.of(new LinkUrl(false, "127.0.0.1", 5672)), List.of(), false),
+                new ShardList.Shard("b", List.of(new LinkUrl(true, "b", 5671)), false))));
         assertThat(config.secret()).isEqualTo("the secret in a file");
         assertThat(config.toString()).doesNotContain(config.secret());
     }

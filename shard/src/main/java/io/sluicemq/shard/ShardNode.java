@@ -2,8 +2,8 @@ package io.sluicemq.shard;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.shard.MoveAdmin;
 import io.sluicemq.api.shard.Placement;
@@ -63,7 +63,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
 
     public ShardNode(
             LocalShard stored, CatalogReplica.Host host, Loop home, OutboundConnector connector, String secret,
-            BridgeTlsConfig tls) {
+            LinkTlsConfig tls) {
         list = stored.list();
         network = new ShardMesh(home, connector, list, secret, tls, this);
         catalog = new CatalogReplica(stored, network, host, executor,

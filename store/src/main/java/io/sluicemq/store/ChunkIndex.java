@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The live {@linkplain ChunkSequence chunk sequences} of a journal, and the records that refer to them. A record that is
- * {@linkplain #link linked} to a sequence holds a reference to it until {@link Journal#release} has released the record.
+ * with a {@linkplain #addReference reference} to a sequence keeps it until {@link Journal#release} has released the record.
  * A sequence therefore outlives every record that recovery could find. Thread-safe.
  *
  * <pre>
@@ -21,9 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class ChunkIndex {
 
     static final byte CHUNKS = 1;
-    static final byte LINK = 2;
+    static final byte REFERENCE = 2;
 
-    /** The heap size of a sequence without its entries, including its slot in the index and one link. */
+    /** The heap size of a sequence without its entries, including its slot in the index and one reference. */
     private static final int SEQUENCE_BYTES = 256;
 
     private static final int MAX_ENTRY_HEADER_BYTES = 17;
@@ -35,11 +35,11 @@ public final class ChunkIndex {
     }
 
     /** @param holders how often the record is retained */
-    private record Link(ChunkSequence sequence, AtomicLong holders) {}
+    private record Reference(ChunkSequence sequence, AtomicLong holders) {}
 
     private final Journal journal;
     private final Map<Long, ChunkSequence> sequences = new ConcurrentHashMap<>();
-    private final Map<Long, Link> links = new ConcurrentHashMap<>();
+    private final Map<Long, Reference> references = new ConcurrentHashMap<>();
     private volatile Listener listener = (_, _, _, _) -> {};
 
     ChunkIndex(Journal journal) {
@@ -65,10 +65,10 @@ public final class ChunkIndex {
         return sequences.get(id);
     }
 
-    /** Returns the sequence that the record at this position is linked to, or null. */
-    public @Nullable ChunkSequence linkedTo(long position) {
-        Link link = links.get(position);
-        return link == null ? null : link.sequence;
+    /** Returns the sequence that the record at this position refers to, or null. */
+    public @Nullable ChunkSequence referencedBy(long position) {
+        Reference reference = references.get(position);
+        return reference == null ? null : reference.sequence;
     }
 
     /**
@@ -98,28 +98,28 @@ public final class ChunkIndex {
         return sequence;
     }
 
-    /** Links a record that has just been retained {@code holders} more times. The caller must hold the sequence. */
-    public void link(long position, ChunkSequence sequence, long holders) {
-        journal.markLinked(position);
-        links.compute(position, (_, known) -> {
+    /** Registers a record that was just retained {@code holders} more times. The caller must hold the sequence. */
+    public void addReference(long position, ChunkSequence sequence, long holders) {
+        journal.markChunkReference(position);
+        references.compute(position, (_, known) -> {
             if (known == null && !sequence.retain()) {
                 return null; // reading the record will fail
             }
-            Link link = known == null ? new Link(sequence, new AtomicLong()) : known;
-            link.holders.addAndGet(holders);
-            return link;
+            Reference reference = known == null ? new Reference(sequence, new AtomicLong()) : known;
+            reference.holders.addAndGet(holders);
+            return reference;
         });
     }
 
-    void unlink(long position, long holders) {
-        Link link = links.get(position);
-        if (link != null && link.holders.addAndGet(-holders) == 0) {
-            @Nullable ChunkSequence[] unlinked = new ChunkSequence[1];
-            links.computeIfPresent(position, (_, now) -> {
-                unlinked[0] = now.holders.get() == 0 ? now.sequence : null; // it may have been linked again
-                return unlinked[0] == null ? now : null;
+    void removeReference(long position, long holders) {
+        Reference reference = references.get(position);
+        if (reference != null && reference.holders.addAndGet(-holders) == 0) {
+            @Nullable ChunkSequence[] unreferenced = new ChunkSequence[1];
+            references.computeIfPresent(position, (_, now) -> {
+                unreferenced[0] = now.holders.get() == 0 ? now.sequence : null; // it may have been referenced again
+                return unreferenced[0] == null ? now : null;
             });
-            if (unlinked[0] instanceof ChunkSequence sequence) {
+            if (unreferenced[0] instanceof ChunkSequence sequence) {
                 sequence.release();
             }
         }
@@ -166,12 +166,12 @@ public final class ChunkIndex {
     public final class Snapshot {
 
         private final Iterator<ChunkSequence> remaining = sequences.values().iterator();
-        private final Iterator<Map.Entry<Long, Link>> remainingLinks = links.entrySet().iterator();
+        private final Iterator<Map.Entry<Long, Reference>> remainingReferences = references.entrySet().iterator();
         private @Nullable ChunkSequence current;
         private int next;
 
         public boolean hasNext() {
-            return current != null || remaining.hasNext() || remainingLinks.hasNext();
+            return current != null || remaining.hasNext() || remainingReferences.hasNext();
         }
 
         /** Fills a little-endian buffer with whole entries. */
@@ -183,8 +183,8 @@ public final class ChunkIndex {
                     current = remaining.next();
                     next = 0;
                 } else {
-                    Map.Entry<Long, Link> link = remainingLinks.next();
-                    out.put(LINK).putLong(link.getKey()).putLong(link.getValue().sequence.id());
+                    Map.Entry<Long, Reference> reference = remainingReferences.next();
+                    out.put(REFERENCE).putLong(reference.getKey()).putLong(reference.getValue().sequence.id());
                 }
             }
         }

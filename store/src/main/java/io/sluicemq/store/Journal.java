@@ -305,8 +305,8 @@ public final class Journal {
             throw new IllegalArgumentException("no journal segment contains position " + position);
         }
         long left = segment.retain(-payloadBytes, -records);
-        if (segment.hasLinks) {
-            chunks.unlink(position, records);
+        if (segment.hasChunkReferences) {
+            chunks.removeReference(position, records);
         }
         if (releaseListener.get() != null && releaseListener.getAndSet(null) instanceof Runnable listener) {
             listener.run();
@@ -393,8 +393,8 @@ public final class Journal {
         return chunks;
     }
 
-    void markLinked(long position) {
-        Objects.requireNonNull(segments.find(position)).hasLinks = true;
+    void markChunkReference(long position) {
+        Objects.requireNonNull(segments.find(position)).hasChunkReferences = true;
     }
 
     /** Describes a record whose checksum is valid, but whose content contradicts other records. */

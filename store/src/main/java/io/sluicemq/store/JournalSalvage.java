@@ -271,7 +271,7 @@ public final class JournalSalvage {
     }
 
     /**
-     * Repairs the journal. The first step adds a segment that only the last step links to, so recovery rejects an
+     * Repairs the journal. The first step adds a segment that only the last step refers to, so recovery rejects an
      * interrupted repair, which can then be repeated.
      *
      * @param extraChunks appended to the checkpoint; they must remove all references to records that are not intact

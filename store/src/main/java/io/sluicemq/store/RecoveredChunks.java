@@ -28,7 +28,7 @@ public final class RecoveredChunks {
 
     private final Map<Long, Body> bodies = new HashMap<>();
     /** Sequence IDs by the position of a record that refers to them. */
-    private final Map<Long, Long> links = new HashMap<>();
+    private final Map<Long, Long> references = new HashMap<>();
     /** How often each of those records is retained. */
     private final Map<Long, Long> holders = new HashMap<>();
 
@@ -39,8 +39,8 @@ public final class RecoveredChunks {
     /** Reads a piece of a {@link ChunkIndex.Snapshot}. */
     public void restore(ByteBuffer in) {
         while (in.hasRemaining()) {
-            if (in.get() == ChunkIndex.LINK) {
-                links.put(in.getLong(), in.getLong());
+            if (in.get() == ChunkIndex.REFERENCE) {
+                references.put(in.getLong(), in.getLong());
                 continue;
             }
             Body body = body(in.getLong());
@@ -59,23 +59,23 @@ public final class RecoveredChunks {
     }
 
     /** Reports a record, or its copy at a new position, that refers to a sequence of this length. */
-    public void onLinked(long position, long id, int length) {
-        links.put(position, id);
+    public void onReference(long position, long id, int length) {
+        references.put(position, id);
         body(id).expectedLength = length;
     }
 
     /** Returns whether a record refers to no sequence, or to a complete one whose chunks all pass the test. */
     public boolean isIntact(long position, LongPredicate intact) {
-        Long id = links.get(position);
+        Long id = references.get(position);
         return id == null || body(id).isIntact(intact);
     }
 
     /** Returns a collector that retains each record in {@code live} together with the chunks that it refers to. */
     public JournalReplayVisitor.LiveRecords retainingChunks(JournalReplayVisitor.LiveRecords live) {
-        if (links.isEmpty()) {
+        if (references.isEmpty()) {
             return live;
         }
-        long[] linked = links.keySet().stream().mapToLong(Long::longValue).sorted().toArray();
+        long[] referenced = references.keySet().stream().mapToLong(Long::longValue).sorted().toArray();
         return new JournalReplayVisitor.LiveRecords() {
             @Override
             public void retain(long position, int payloadBytes) {
@@ -85,8 +85,8 @@ public final class RecoveredChunks {
 
             @Override
             public boolean retainAll(long lowest, long highest, long payloadBytes, long records) {
-                int next = -Arrays.binarySearch(linked, lowest) - 1;
-                return next >= 0 && (next == linked.length || linked[next] > highest)
+                int next = -Arrays.binarySearch(referenced, lowest) - 1;
+                return next >= 0 && (next == referenced.length || referenced[next] > highest)
                         && live.retainAll(lowest, highest, payloadBytes, records);
             }
 
@@ -98,7 +98,7 @@ public final class RecoveredChunks {
     }
 
     private void retainChunks(long position, JournalReplayVisitor.LiveRecords live) {
-        Long id = links.get(position);
+        Long id = references.get(position);
         if (id == null) {
             return;
         }
@@ -116,7 +116,7 @@ public final class RecoveredChunks {
     public void moveTo(Journal journal) {
         ChunkIndex index = journal.chunks();
         holders.forEach((position, count) -> {
-            long id = links.getOrDefault(position, ChunkSequence.MISSING);
+            long id = references.getOrDefault(position, ChunkSequence.MISSING);
             ChunkSequence known = index.find(id);
             ChunkSequence sequence = known != null
                     ? known
@@ -124,13 +124,13 @@ public final class RecoveredChunks {
             if (!body(id).live) {
                 sequence.markCorrupt(journal.corruptionAt(position, "chunks of the message body are missing"));
             }
-            index.link(position, sequence, count);
+            index.addReference(position, sequence, count);
             if (known == null) {
                 sequence.release();
             }
         });
         bodies.clear();
-        links.clear();
+        references.clear();
         holders.clear();
     }
 }

@@ -1,9 +1,9 @@
 package io.sluicemq.transport;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
@@ -28,7 +28,7 @@ public final class ClientRelay implements Protocol {
     private static final Logger LOG = LoggerFactory.getLogger(ClientRelay.class);
 
     /** The node that serves clients, with the address of its forward port. */
-    public record Leader(String node, BridgeUrl url, BridgeTlsConfig tls) {}
+    public record Leader(String node, LinkUrl url, LinkTlsConfig tls) {}
 
     private final String node;
     private final OutboundConnector connector;

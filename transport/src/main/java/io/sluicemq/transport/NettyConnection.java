@@ -16,7 +16,7 @@ import io.netty.handler.codec.haproxy.HAProxyMessage;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.transport.LayeredConnection;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;

@@ -3,7 +3,7 @@ package io.sluicemq.transport;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;

@@ -10,9 +10,9 @@ import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.handler.ssl.SslProvider;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.option.OptionType;
 import java.io.IOException;
@@ -51,7 +51,7 @@ public final class TcpConnector implements OutboundConnector {
             Thread.ofPlatform().daemon().name("sluicemq-dns-", 0).factory());
 
     /** A relay opens many connections with the same settings, and a shared context lets them resume TLS sessions. */
-    private volatile Map.@Nullable Entry<BridgeTlsConfig, SslContext> lastContext;
+    private volatile Map.@Nullable Entry<LinkTlsConfig, SslContext> lastContext;
 
     @FunctionalInterface
     interface HostResolver {
@@ -71,7 +71,7 @@ public final class TcpConnector implements OutboundConnector {
     }
 
     @Override
-    public void connect(BridgeUrl url, BridgeTlsConfig tls, Loop loop, ConnectHandler handler) {
+    public void connect(LinkUrl url, LinkTlsConfig tls, Loop loop, ConnectHandler handler) {
         loop.assertCurrent();
         new Attempt(url, loops.loop(loop.index()), handler).start(tls);
     }
@@ -82,8 +82,8 @@ public final class TcpConnector implements OutboundConnector {
         return connections.stop(reason, closeTimeout);
     }
 
-    private SslContext cachedContext(BridgeTlsConfig tls) throws SSLException {
-        Map.Entry<BridgeTlsConfig, SslContext> last = lastContext;
+    private SslContext cachedContext(LinkTlsConfig tls) throws SSLException {
+        Map.Entry<LinkTlsConfig, SslContext> last = lastContext;
         if (last == null || !last.getKey().equals(tls)) {
             last = Map.entry(tls, clientContext(tls));
             lastContext = last;
@@ -91,7 +91,7 @@ public final class TcpConnector implements OutboundConnector {
         return last.getValue();
     }
 
-    private static SslContext clientContext(BridgeTlsConfig tls) throws SSLException {
+    private static SslContext clientContext(LinkTlsConfig tls) throws SSLException {
         SslContextBuilder builder = SslContextBuilder.forClient()
                 .sslProvider(SslProvider.JDK)
                 .protocols(tls.versions())
@@ -128,7 +128,7 @@ public final class TcpConnector implements OutboundConnector {
 
     /** Resolves a host name and tries its addresses in turn. Owned by its loop, except for {@link #resolve}. */
     private final class Attempt {
-        private final BridgeUrl url;
+        private final LinkUrl url;
         private final NettyLoop loop;
         private final ConnectHandler handler;
         private final ArrayDeque<InetAddress> addresses = new ArrayDeque<>();
@@ -139,13 +139,13 @@ public final class TcpConnector implements OutboundConnector {
         /** Null unless a handshake is in progress. */
         private @Nullable DuplexChannel channel;
 
-        Attempt(BridgeUrl url, NettyLoop loop, ConnectHandler handler) {
+        Attempt(LinkUrl url, NettyLoop loop, ConnectHandler handler) {
             this.url = url;
             this.loop = loop;
             this.handler = handler;
         }
 
-        void start(BridgeTlsConfig tls) {
+        void start(LinkTlsConfig tls) {
             timer = loop.scheduleTimeout(timeout.toNanos(), () -> fail("timeout resolving the host name"));
             try {
                 lookups.execute(() -> resolve(tls));
@@ -154,7 +154,7 @@ public final class TcpConnector implements OutboundConnector {
             }
         }
 
-        private void resolve(BridgeTlsConfig tls) {
+        private void resolve(LinkTlsConfig tls) {
             try {
                 List<InetAddress> found = List.of(resolver.resolve(url.host()));
                 SslContext context = url.tls() ? cachedContext(tls) : null;

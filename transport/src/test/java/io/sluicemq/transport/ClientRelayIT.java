@@ -8,8 +8,8 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.LoginPolicy;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
@@ -67,7 +67,7 @@ class ClientRelayIT {
     }
 
     private void announce(String node, int port) {
-        relay.setLeader(new ClientRelay.Leader(node, new BridgeUrl(false, HOST, port), BridgeTlsConfig.DEFAULT));
+        relay.setLeader(new ClientRelay.Leader(node, new LinkUrl(false, HOST, port), LinkTlsConfig.DEFAULT));
     }
 
     private static Socket connect(TcpListener listener) throws IOException {

@@ -12,8 +12,8 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardDirectory.Location;
 import io.sluicemq.api.shard.ShardList;
@@ -89,7 +89,7 @@ class HandoverServiceIT {
 
     @Test
     void shouldTryEachNodeAndPresentTheClientsAddress() throws Exception {
-        BridgeUrl wrongShard = new StubShard("c").url();
+        LinkUrl wrongShard = new StubShard("c").url();
         a.location = () -> new Location.Elsewhere("b", List.of(wrongShard, b.url()));
         try (Socket client = connect()) {
             assertThat(b.opened.get().peer().address()).isEqualTo(HOST + ":" + client.getLocalPort());
@@ -181,7 +181,7 @@ class HandoverServiceIT {
         StubShard(String name) throws ListenException {
             this.name = name;
             service = new HandoverService(
-                    loops.all(), this, this, this, connector, () -> secret, () -> BridgeTlsConfig.DEFAULT);
+                    loops.all(), this, this, this, connector, () -> secret, () -> LinkTlsConfig.DEFAULT);
             listener = TcpListener.open(loops, List.of(service.wrap(new StubProtocol("OPEN", this::open)), service),
                     ListenerOptions.of(HOST, 0));
         }
@@ -204,8 +204,8 @@ class HandoverServiceIT {
             };
         }
 
-        BridgeUrl url() {
-            return new BridgeUrl(false, HOST, listener.address().getPort());
+        LinkUrl url() {
+            return new LinkUrl(false, HOST, listener.address().getPort());
         }
 
         Location asTarget() {

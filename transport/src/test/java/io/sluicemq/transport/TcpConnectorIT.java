@@ -3,9 +3,9 @@ package io.sluicemq.transport;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
@@ -55,7 +55,7 @@ class TcpConnectorIT {
         TcpConnector two =
                 new TcpConnector(loops, LONG, host -> new InetAddress[] {InetAddress.ofLiteral("::1"), LOOPBACK});
         try (ServerSocket server = echo(new ServerSocket(0, 1, LOOPBACK))) {
-            assertThat(connect(two, "amqp://b", server, BridgeTlsConfig.DEFAULT)).isEqualTo("echo 7");
+            assertThat(connect(two, "amqp://b", server, LinkTlsConfig.DEFAULT)).isEqualTo("echo 7");
         }
     }
 
@@ -67,8 +67,8 @@ class TcpConnectorIT {
 
         try (RefusingPort refusing = new RefusingPort()) {
             String url = "amqp://b:" + refusing.port();
-            assertThat(connect(connector, url, BridgeTlsConfig.DEFAULT)).isEqualTo("connection refused");
-            assertThat(connect(unknown, url, BridgeTlsConfig.DEFAULT)).isEqualTo("unknown host");
+            assertThat(connect(connector, url, LinkTlsConfig.DEFAULT)).isEqualTo("connection refused");
+            assertThat(connect(unknown, url, LinkTlsConfig.DEFAULT)).isEqualTo("unknown host");
         }
     }
 
@@ -92,14 +92,14 @@ class TcpConnectorIT {
 
     @Test
     void shouldVerifyTheIssuerAndTheHostName() throws Exception {
-        assertThat(connectTls("localhost", BridgeTlsConfig.DEFAULT)).contains("not issued by a trusted CA");
+        assertThat(connectTls("localhost", LinkTlsConfig.DEFAULT)).contains("not issued by a trusted CA");
         assertThat(connectTls("other.example", tls(true))).contains("certificate is not valid", "other.example");
     }
 
-    private static BridgeTlsConfig tls(boolean withCertificate) throws TlsFileException {
+    private static LinkTlsConfig tls(boolean withCertificate) throws TlsFileException {
         List<X509Certificate> chain =
                 List.of(PemFiles.certificates(TlsFileException.Part.CERTIFICATE, certificates.certificate("server")));
-        return new BridgeTlsConfig(
+        return new LinkTlsConfig(
                 List.of(chain.getLast()),
                 withCertificate ? chain : List.of(),
                 withCertificate
@@ -108,7 +108,7 @@ class TcpConnectorIT {
                 List.of("TLSv1.3"));
     }
 
-    private String connectTls(String host, BridgeTlsConfig tls) throws Exception {
+    private String connectTls(String host, LinkTlsConfig tls) throws Exception {
         try (SSLServerSocket server = (SSLServerSocket) certificates.client("server").getServerSocketFactory()
                 .createServerSocket(0, 1, LOOPBACK)) {
             server.setNeedClientAuth(true);
@@ -127,12 +127,12 @@ class TcpConnectorIT {
         return server;
     }
 
-    private String connect(TcpConnector with, String host, ServerSocket server, BridgeTlsConfig tls) throws Exception {
+    private String connect(TcpConnector with, String host, ServerSocket server, LinkTlsConfig tls) throws Exception {
         return connect(with, host + ":" + server.getLocalPort(), tls);
     }
 
-    private String connect(TcpConnector with, String address, BridgeTlsConfig tls) throws Exception {
-        BridgeUrl url = BridgeUrl.parse(address).orElseThrow();
+    private String connect(TcpConnector with, String address, LinkTlsConfig tls) throws Exception {
+        LinkUrl url = LinkUrl.parse(address).orElseThrow();
         EchoClient client = new EchoClient();
         loops.get(0).execute(() -> with.connect(url, tls, loops.get(0), client));
         return client.result.get();

@@ -75,7 +75,7 @@ public record BrokerEvent(
         /** An Integer: the consumers of the queue or the topic after the event. */
         CONSUMER_COUNT,
         SELECTOR,
-        /** The channel, link or session of a producer. */
+        /** The channel, AMQP 1.0 link or session of a producer. */
         PRODUCER,
         MESSAGE_ID,
         REASON,

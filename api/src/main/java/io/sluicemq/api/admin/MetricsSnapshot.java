@@ -12,7 +12,7 @@ import java.util.Optional;
  * @param removals the messages removed from queues, without the reasons that have not occurred
  * @param transactionBytes the message memory of uncommitted transactions
  * @param topologyBytes the estimated memory of queue, exchange and binding definitions
- * @param connectionBytes the estimated memory of connections, channels, links and consumers
+ * @param connectionBytes the estimated memory of connections, channels, AMQP 1.0 links and consumers
  * @param resourceAlarmNanos the total duration of resource alarms
  * @param slowConsumers slow-consumer detections, by action taken
  * @param confirmNanos sampled confirm latencies

@@ -2,7 +2,7 @@ package io.sluicemq.api.admin;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingEpisodes;
-import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.link.LinkAdmin;
 import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
@@ -55,7 +55,7 @@ public interface ServerAdmin {
     /** Returns whether a listener has reached {@code limits.max-connections}. */
     boolean isAtConnectionLimit();
 
-    BridgeAdmin links();
+    LinkAdmin links();
 
     /** Empty for a single broker. */
     Optional<ClusterAdmin> cluster();

@@ -1,6 +1,6 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.resource.ResourceUsage;
@@ -28,7 +28,7 @@ public record ServerMetricsSnapshot(
         long messageIdAliasBytes,
         List<ReadDelayMetrics> readDelays,
         Optional<JournalMetrics> journal,
-        List<BridgeStatus> links,
+        List<LinkStatus> links,
         List<PolicyMetrics> policies,
         List<IdentityProviderStatus> identityProviders,
         List<ResourceUsage> resources,

@@ -38,7 +38,7 @@ public interface ConsumerTarget {
 
     /** The scope that is closed to disconnect a slow consumer. */
     enum DisconnectScope {
-        /** The channel or link: the smallest scope whose closing all clients handle. */
+        /** The channel or AMQP 1.0 link: the smallest scope whose closing all clients handle. */
         CHANNEL,
         /** Only the consumer, if the client supports cancel notifications. */
         CONSUMER
@@ -84,7 +84,7 @@ public interface ConsumerTarget {
     long sentBytes();
 
     /**
-     * A message is waiting for {@linkplain ConsumerSpec.CreditMode#SHARED shared credit}. Not repeated until
+     * A message is waiting for {@linkplain ConsumerSpec.CreditMode#POOLED shared credit}. Not repeated until
      * {@link ConsumerHandle#grant} is called, and never called in the other credit modes.
      */
     default void onCreditNeeded() {}

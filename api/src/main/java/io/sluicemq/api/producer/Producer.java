@@ -7,7 +7,7 @@ import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The flow-control state of a publishing channel or link, owned by the client's event loop.
+ * The flow-control state of a publishing channel or AMQP 1.0 link, owned by the client's event loop.
  *
  * <p>A queue whose consumers lag slightly throttles its producers briefly, which keeps latency low by matching the
  * publish rate to the consume rate. A queue stops throttling for a while if its consumers do not catch up.

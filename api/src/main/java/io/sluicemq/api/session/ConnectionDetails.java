@@ -58,7 +58,7 @@ public record ConnectionDetails(
      * @param confirms whether publisher confirms are enabled
      * @param parkedMessages the number of publishes waiting for address capacity
      * @param blockedOn a description of the address and limit that block them; empty if none is blocked
-     * @param links empty for AMQP 0-9-1 and Core
+     * @param endpoints empty for AMQP 0-9-1 and Core
      * @param targets a bounded list of recent publish destinations
      */
     public record Channel(
@@ -72,17 +72,17 @@ public record ConnectionDetails(
             int parkedMessages,
             long parkedBytes,
             String blockedOn,
-            List<Link> links,
+            List<Endpoint> endpoints,
             List<Target> targets) {
 
         public Channel {
-            links = List.copyOf(links);
+            endpoints = List.copyOf(endpoints);
             targets = List.copyOf(targets);
         }
     }
 
     /**
-     * A destination that a channel or link publishes to.
+     * A destination that a channel or AMQP 1.0 link publishes to.
      *
      * @param producer see {@link Producer#description}
      * @param exchange empty for the default exchange
@@ -102,7 +102,7 @@ public record ConnectionDetails(
      *
      * @param role {@code producer} (the client sends), {@code consumer}, {@code coordinator} or {@code management}
      * @param address the source or target address; empty if anonymous or unknown
-     * @param credit the sender's remaining link credit, in messages
+     * @param credit the sender's remaining credit, in messages
      */
-    public record Link(String name, String role, String address, long credit) {}
+    public record Endpoint(String name, String role, String address, long credit) {}
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.api.shard;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -14,7 +14,7 @@ public interface ShardDirectory {
         record Here() implements Location {}
 
         /** @param urls the messaging listener of each node of that shard; never empty */
-        record Elsewhere(String shard, List<BridgeUrl> urls) implements Location {}
+        record Elsewhere(String shard, List<LinkUrl> urls) implements Location {}
 
         /** @param reason a phrase for the client's error message */
         record Unavailable(String reason) implements Location {}

@@ -1,6 +1,6 @@
 package io.sluicemq.api.shard;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import java.util.List;
 import java.util.Optional;
 
@@ -20,13 +20,13 @@ public record ShardList(String self, String catalog, List<Shard> shards) {
      * @param clientUrls the addresses that are announced to clients; may be empty
      * @param draining whether an operator is moving its virtual hosts to the other shards
      */
-    public record Shard(String name, List<BridgeUrl> urls, List<BridgeUrl> clientUrls, boolean draining) {
+    public record Shard(String name, List<LinkUrl> urls, List<LinkUrl> clientUrls, boolean draining) {
         public Shard {
             urls = List.copyOf(urls);
             clientUrls = List.copyOf(clientUrls);
         }
 
-        public Shard(String name, List<BridgeUrl> urls, boolean draining) {
+        public Shard(String name, List<LinkUrl> urls, boolean draining) {
             this(name, urls, urls, draining);
         }
     }

@@ -30,9 +30,9 @@ public final class SubscriptionQueueName {
         return queue("shared-subscription", clientId, name);
     }
 
-    /** Returns the queue name of a non-durable subscription that can be resumed by link name. */
-    public static String resumable(String clientId, String linkName) {
-        return queue("link", clientId, linkName);
+    /** Returns the queue name of a non-durable subscription that can be resumed by the name of its AMQP 1.0 link. */
+    public static String resumable(String clientId, String amqp10LinkName) {
+        return queue("link", clientId, amqp10LinkName);
     }
 
     /** Returns the client ID and the name in a queue name, only the name of a global subscription, or nothing. */

@@ -7,9 +7,9 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
-import io.sluicemq.api.bridge.BridgeBroker;
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.link.InDoubtMessages;
+import io.sluicemq.api.link.LinkBroker;
+import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.placement.VirtualHostCopy;
@@ -37,8 +37,8 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
 import io.sluicemq.broker.feature.link.InDoubtQuery;
+import io.sluicemq.broker.feature.link.LinkQueueRegistry;
 import io.sluicemq.broker.feature.move.HostImport;
 import io.sluicemq.broker.feature.move.HostMoves;
 import io.sluicemq.broker.feature.move.HostPlacement;
@@ -80,7 +80,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
-public final class BrokerEngine implements BridgeBroker {
+public final class BrokerEngine implements LinkBroker {
 
     private final LoopContext[] contexts;
     private final SessionRegistry[] sessions;
@@ -468,8 +468,8 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     @Override
-    public BridgeOperations links(BrokerSession session) {
-        return session.extension(BridgeOperations.class);
+    public LinkOperations links(BrokerSession session) {
+        return session.extension(LinkOperations.class);
     }
 
     @Override
@@ -489,7 +489,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
-        hosts.values().forEach(host -> host.change(loop, _ -> host.extension(BridgeQueueRegistry.class)
+        hosts.values().forEach(host -> host.change(loop, _ -> host.extension(LinkQueueRegistry.class)
                 .retire(queue -> !host.freeze().isFrozen() && obsolete.test(host.name(), queue))));
     }
 

@@ -3,7 +3,7 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.feature.history.HistoryEventFormat;
 import io.sluicemq.broker.feature.history.HistoryStreams;
-import io.sluicemq.broker.feature.link.BridgeQueueRegistry;
+import io.sluicemq.broker.feature.link.LinkQueueRegistry;
 import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.feature.move.PlacementReplayer;
 import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
@@ -13,7 +13,7 @@ import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
 import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.LinkReplayer;
-import io.sluicemq.broker.host.StreamMarkRegistry;
+import io.sluicemq.broker.host.TransferMarkRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
 import io.sluicemq.broker.queue.QueueStorage;
@@ -60,8 +60,8 @@ public final class Features {
         return List.of(
                 new HostPlacement(host, placed), new ClientSessionRegistry(host,
                         sessions),
-                new StreamMarkRegistry(host),
-                new BridgeQueueRegistry(host),
+                new TransferMarkRegistry(host),
+                new LinkQueueRegistry(host),
                 new HistoryStreams(host));
     }
 }

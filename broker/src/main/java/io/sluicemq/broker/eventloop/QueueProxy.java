@@ -13,7 +13,7 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
@@ -73,7 +73,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     private boolean bypassesLengthLimit(@Nullable Completion completion) {
-        return completion instanceof StreamCompletion once && !once.mayBeRejected()
+        return completion instanceof ExactlyOnceCompletion once && !once.mayBeRejected()
                 && queue.options().rejectsOverflow();
     }
 
@@ -82,7 +82,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             @Nullable Producer producer) {
         long own = positionOf(message, position);
         BrokerError error = null;
-        if (completion instanceof StreamCompletion link && link.isPromised()) {
+        if (completion instanceof ExactlyOnceCompletion link && link.isPromised()) {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, portion)), reserved);
         } else if (bypassesLengthLimit(completion)) {
             queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, portion)), reserved);

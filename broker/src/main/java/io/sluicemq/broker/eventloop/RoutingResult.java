@@ -14,7 +14,7 @@ import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
-import io.sluicemq.broker.settings.options.BridgeQueueFilter;
+import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -135,7 +135,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                     && BindingFilter.anyAccepts(filters.get(target), properties)
                     && !crossesWith(target, matching, count)) {
                 matching[count++] = target;
-                if (target.queue().options().filter() instanceof BridgeQueueFilter link) {
+                if (target.queue().options().filter() instanceof LinkQueueFilter link) {
                     link.recordTopics(message);
                 }
             }
@@ -182,7 +182,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
 
     /** Whether one of the first {@code count} queues already takes the message across the target's link. */
     private static boolean crossesWith(QueueProxy target, QueueProxy[] chosen, int count) {
-        if (target.queue().options().filter() instanceof BridgeQueueFilter link) {
+        if (target.queue().options().filter() instanceof LinkQueueFilter link) {
             for (int i = 0; i < count; i++) {
                 if (link.isCoveredBy(chosen[i].queue().options().filter())) {
                     return true;

@@ -138,7 +138,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
     }
 
     @Override
-    public void onUnlinked(IndexBlock block) {
+    public void onBlockRemoved(IndexBlock block) {
         if (block.hasDurable()) {
             storage.journal().keepForCheckpoints(block.position());
         }
@@ -212,7 +212,7 @@ final class JournalIndexBlockStore implements IndexBlockStore {
             contents.entries().forEach(remove);
             unsynced += contents.entries().size();
             if (recoverable || !block.hasDurable()) {
-                onUnlinked(block);
+                onBlockRemoved(block);
                 release(block);
             } else {
                 counters.decrement(Counter.INDEX_BLOCKS);

@@ -1,10 +1,10 @@
 package io.sluicemq.broker.host;
 
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.broker.journal.JournalRecordType;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
@@ -16,7 +16,7 @@ import java.util.TreeMap;
 
 /** Replays the high-water marks of inbound links, and the numbered messages of outbound ones. */
 public final class LinkReplayer implements RecordReplayer {
-    private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
+    private final Map<Long, LinkRecord.Mark> marks = new TreeMap<>();
 
     @Override
     public int recordType() {
@@ -30,30 +30,30 @@ public final class LinkReplayer implements RecordReplayer {
 
     @Override
     public void replay(ByteBuffer record, JournalReplayer core) throws MalformedRecordException {
-        switch (BridgeRecord.decode(record)) {
+        switch (LinkRecord.decode(record)) {
             // A checkpoint named a negative stream ID in this way.
-            case BridgeRecord.Transfers transfers when transfers.link().startsWith(BridgeConsumerSpec.COPY_PREFIX) ->
+            case LinkRecord.Transfers transfers when transfers.link().startsWith(LinkConsumerSpec.COPY_PREFIX) ->
                 throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
-            case BridgeRecord.Transfers transfers -> {
+            case LinkRecord.Transfers transfers -> {
                 if (core.messagesOf(transfers.queueId()) instanceof RecoveredMessages messages) {
                     messages.onTransfers(transfers);
                 }
             }
-            case BridgeRecord.Mark mark -> {
-                core.reserveId(mark.streamId());
-                marks.merge(mark.streamId(), mark, (earlier, later) -> later.raisedTo(earlier.highWaterMark()));
+            case LinkRecord.Mark mark -> {
+                core.reserveId(mark.sequenceId());
+                marks.merge(mark.sequenceId(), mark, (earlier, later) -> later.raisedTo(earlier.highWaterMark()));
             }
-            case BridgeRecord.MarkForgotten forgotten -> marks.remove(forgotten.streamId());
+            case LinkRecord.MarkForgotten forgotten -> marks.remove(forgotten.sequenceId());
         }
     }
 
     /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
-    public List<BridgeRecord.Mark> marks(String virtualHost) {
+    public List<LinkRecord.Mark> marks(String virtualHost) {
         return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
     }
 
     @Override
-    public void onSequence(StreamSequence sequence) {
-        marks.computeIfPresent(sequence.streamId(), (_, mark) -> mark.raisedTo(sequence.number()));
+    public void onSequence(TransferSource sequence) {
+        marks.computeIfPresent(sequence.sourceId(), (_, mark) -> mark.raisedTo(sequence.number()));
     }
 }

@@ -14,9 +14,9 @@ import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.SlicedTask;
-import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.XaRecord;
@@ -148,7 +148,7 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void recordTransfers(BridgeRecord.Transfers transfers) {
+    public void recordTransfers(LinkRecord.Transfers transfers) {
         storage.journal().append(transfers);
     }
 
@@ -271,7 +271,7 @@ final class QueueJournalAdapter implements QueueJournal {
     private long withoutChunks(long[] positions, int count, long sizeBytes) {
         long bytes = sizeBytes;
         for (int i = 0; i < count && sizeBytes / count >= OutputHold.MIN_BYTES; i++) {
-            if (storage.journal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
+            if (storage.journal().chunks().referencedBy(positions[i]) instanceof ChunkSequence sequence) {
                 bytes -= sequence.length();
             }
         }

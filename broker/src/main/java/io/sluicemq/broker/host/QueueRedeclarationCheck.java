@@ -2,7 +2,7 @@ package io.sluicemq.broker.host;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -27,7 +27,7 @@ public final class QueueRedeclarationCheck {
     /** Arguments whose effect cannot be compared through {@link QueueOptions}. */
     private static final Set<String> COMPARED_BY_VALUE = Set.of(
             "x-filter", "x-shared", "x-consumer-timeout", QueueSpec.SUBSCRIPTION_TOPIC, QueueSpec.SUBSCRIPTION_KEY,
-            BridgeQueueSpec.ARGUMENT, AddressLimits.CAPACITY, AddressLimits.RESUME_CAPACITY);
+            LinkQueueSpec.ARGUMENT, AddressLimits.CAPACITY, AddressLimits.RESUME_CAPACITY);
 
     private static final Set<String> ADDED_AT_CREATION = Set.of(
             QueueOptions.DEFAULT_LAST_VALUE_KEY, QueueOptions.DEFAULT_NON_DESTRUCTIVE, QueueOptions.PRIORITY_OFFSET);

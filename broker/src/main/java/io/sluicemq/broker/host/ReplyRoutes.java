@@ -1,7 +1,7 @@
 package io.sluicemq.broker.host;
 
-import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -24,7 +24,7 @@ public final class ReplyRoutes {
 
     private final VirtualHost host;
     private final String ownSuffix;
-    private final Map<QueueProxy, List<BridgeInterest>> nodesByQueue = new LinkedHashMap<>();
+    private final Map<QueueProxy, List<LinkInterest>> nodesByQueue = new LinkedHashMap<>();
     private final SnapshotRef<Map<String, RoutingResult>> routes = new SnapshotRef<>(Map.of());
 
     ReplyRoutes(VirtualHost host) {
@@ -46,7 +46,7 @@ public final class ReplyRoutes {
      * is on a linked broker, or uses direct reply-to. Such a message must not be routed by the routing table.
      */
     public boolean isReplyWithoutResource(String exchange, String key) {
-        return BridgeQueueSpec.replyAddressOf(exchange, key) != null
+        return LinkQueueSpec.replyAddressOf(exchange, key) != null
                 && (exchange.isEmpty() ? host.table().queue(key) == null : host.table().exchange(exchange) == null);
     }
 
@@ -59,7 +59,7 @@ public final class ReplyRoutes {
     }
 
     /** Sets the nodes that a link's reply queue leads to. The shortest route wins, and among equals the newest. */
-    public void update(QueueProxy queue, List<BridgeInterest> nodes) {
+    public void update(QueueProxy queue, List<LinkInterest> nodes) {
         if (nodes.isEmpty()) {
             nodesByQueue.remove(queue);
         } else {
@@ -68,7 +68,7 @@ public final class ReplyRoutes {
         Map<String, Integer> distances = new HashMap<>();
         Map<String, RoutingResult> next = new HashMap<>();
         nodesByQueue.forEach((target, reachable) -> {
-            for (BridgeInterest node : reachable) {
+            for (LinkInterest node : reachable) {
                 if (distances.merge(node.key(), node.via().size(), Math::min) == node.via().size()) {
                     next.put(suffix(node.key()), RoutingResult.of(target));
                 }
@@ -80,7 +80,7 @@ public final class ReplyRoutes {
     }
 
     /** Returns the reachable nodes, once for each link. Call on the home loop. */
-    public List<BridgeInterest> nodes() {
+    public List<LinkInterest> nodes() {
         return nodesByQueue.values().stream().flatMap(List::stream).toList();
     }
 }

@@ -132,8 +132,8 @@ public final class BrokerJournal implements JournalListener {
         return append(message, queueIds, null);
     }
 
-    /** Appends a message together with its sequence in a link's stream, which may be null. */
-    public long append(Message message, long[] queueIds, @Nullable StreamSequence sequence) {
+    /** Appends a message together with its sequence in a link's transfer sequence, which may be null. */
+    public long append(Message message, long[] queueIds, @Nullable TransferSource sequence) {
         return append(JournalRecordType.MESSAGE, message, queueIds, sequence);
     }
 
@@ -233,10 +233,10 @@ public final class BrokerJournal implements JournalListener {
         }
     }
 
-    private long append(int type, Message message, long[] queueIds, @Nullable StreamSequence sequence) {
+    private long append(int type, Message message, long[] queueIds, @Nullable TransferSource sequence) {
         byte[] encodedNames = names(message);
         int length = MessageRecord.length(message, encodedNames, queueIds.length)
-                + (sequence == null ? 0 : StreamSequence.BYTES);
+                + (sequence == null ? 0 : TransferSource.BYTES);
         // A recount recognizes the copies of a message by this time, so the record and the message must agree.
         message.published(loop.currentTimeMillis());
         return append(type, message, encodedNames, length, queueIds, message.publishedMillis(), sequence);
@@ -244,7 +244,7 @@ public final class BrokerJournal implements JournalListener {
 
     private long append(
             int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis,
-            @Nullable StreamSequence sequence) {
+            @Nullable TransferSource sequence) {
         int queues = queueIds.length;
         ConcurrentCounter entriesLeft =
                 queues < MIN_LIMITED_FAN_OUT || type == JournalRecordType.PAGED ? null : fanOutEntriesLeft;
@@ -271,7 +271,7 @@ public final class BrokerJournal implements JournalListener {
         lastQueues = queues;
         journal.retain(position, (long) lastPortion() * queues, queues);
         if (message.chunks() instanceof JournalBody body) {
-            journal.chunks().link(position, body.sequence(), queues);
+            journal.chunks().addReference(position, body.sequence(), queues);
         }
         checkEnd(position);
         return position;
@@ -668,8 +668,8 @@ public final class BrokerJournal implements JournalListener {
     /** Transfers a queue's portion of a record to the copy made by compaction. */
     public void moved(long from, long to, int portion) {
         journal.retain(to, portion, 1);
-        if (journal.chunks().linkedTo(from) instanceof ChunkSequence sequence) {
-            journal.chunks().link(to, sequence, 1);
+        if (journal.chunks().referencedBy(from) instanceof ChunkSequence sequence) {
+            journal.chunks().addReference(to, sequence, 1);
         }
         if (journal.release(from, portion, 1)) {
             listener.onSegmentEmptied();
@@ -691,7 +691,7 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Appends a link record, buffering it if there is no capacity. */
-    public void append(BridgeRecord record) {
+    public void append(LinkRecord record) {
         append(new EncodedRecord(JournalRecordType.LINK, record.encode()));
     }
 

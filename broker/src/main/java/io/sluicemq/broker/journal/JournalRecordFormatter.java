@@ -30,7 +30,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.CHUNK -> "chunk of a message body";
                 case JournalRecordType.DUPLICATE_IDS -> "duplicate ID";
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
-                case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
+                case JournalRecordType.LINK -> link(LinkRecord.decode(payload));
                 case JournalRecordType.SESSION -> "state of session " + SessionRecord.decode(payload).id();
                 case JournalRecordType.XA -> "XA, " + XaRecord.decode(payload);
                 default -> "unknown";
@@ -143,12 +143,12 @@ public final class JournalRecordFormatter {
         return arguments.isEmpty() ? "" : " with " + String.join(", ", arguments.keySet());
     }
 
-    private static String link(BridgeRecord record) {
+    private static String link(LinkRecord record) {
         return switch (record) {
-            case BridgeRecord.Transfers each -> "link '" + each.link() + "', queue " + each.queueId() + ": "
+            case LinkRecord.Transfers each -> "link '" + each.link() + "', queue " + each.queueId() + ": "
                     + each.changes().size() + " messages numbered or released, last number " + each.lastNumber();
-            case BridgeRecord.Mark each -> "link stream '" + each.stream() + "' opened, id " + each.streamId();
-            case BridgeRecord.MarkForgotten each -> "link stream " + each.streamId() + " closed";
+            case LinkRecord.Mark each -> "transfer sequence '" + each.sequence() + "' opened, id " + each.sequenceId();
+            case LinkRecord.MarkForgotten each -> "transfer sequence " + each.sequenceId() + " closed";
         };
     }
 }

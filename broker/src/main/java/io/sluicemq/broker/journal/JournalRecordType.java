@@ -16,7 +16,7 @@ public final class JournalRecordType {
     /** A paged-out {@link MessageRecord}, ignored by recovery. */
     public static final int PAGED = 6;
 
-    /** A {@link BridgeRecord}. */
+    /** A {@link LinkRecord}. */
     public static final int LINK = 7;
 
     /** An {@link XaRecord}. */

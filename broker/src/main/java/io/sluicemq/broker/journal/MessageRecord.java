@@ -242,7 +242,7 @@ public final class MessageRecord {
      *
      * @param names the result of {@link #names}
      * @param queues how many elements of {@code queueIds} to use
-     * @param sequence if not null, adds {@link StreamSequence#BYTES} to the {@link #length}
+     * @param sequence if not null, adds {@link TransferSource#BYTES} to the {@link #length}
      * @throws IllegalArgumentException if the message exceeds {@link #MAX_QUEUES} or priority 255
      */
     static void encode(
@@ -252,7 +252,7 @@ public final class MessageRecord {
             long[] queueIds,
             int queues,
             long publishedMillis,
-            @Nullable StreamSequence sequence) {
+            @Nullable TransferSource sequence) {
         if (queues > MAX_QUEUES || message.priority() < 0 || message.priority() > MAX_PRIORITY) {
             throw new IllegalArgumentException(
                     "cannot encode a message with " + queues + " queues and priority " + message.priority());
@@ -277,7 +277,7 @@ public final class MessageRecord {
             NumberCodec.putLong(target, message.notBeforeMillis());
         }
         if (sequence != null) {
-            NumberCodec.putLong(target, sequence.streamId());
+            NumberCodec.putLong(target, sequence.sourceId());
             NumberCodec.putLong(target, sequence.number());
         }
         if (message.duplicateId() != null) {
@@ -443,12 +443,12 @@ public final class MessageRecord {
     }
 
     /** The stream and number under which the message arrived from another broker, or null. */
-    public static @Nullable StreamSequence sequence(ByteBuffer p) {
+    public static @Nullable TransferSource sequence(ByteBuffer p) {
         if (!hasFlag(p, SEQUENCED)) {
             return null;
         }
         int at = p.position() + (int) sequenceAt(p);
-        return new StreamSequence(NumberCodec.longAt(p, at), NumberCodec.longAt(p, at + Long.BYTES));
+        return new TransferSource(NumberCodec.longAt(p, at), NumberCodec.longAt(p, at + Long.BYTES));
     }
 
     /** The message's duplicate ID, or null. */
@@ -463,7 +463,7 @@ public final class MessageRecord {
     }
 
     private static long duplicateIdAt(ByteBuffer p) {
-        return sequenceAt(p) + (hasFlag(p, SEQUENCED) ? StreamSequence.BYTES : 0);
+        return sequenceAt(p) + (hasFlag(p, SEQUENCED) ? TransferSource.BYTES : 0);
     }
 
     private static long sequenceAt(ByteBuffer p) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state of a resumable session, in the journal and in checkpoints. Replay is idempotent. A message record whose
- * {@link StreamSequence} names a session also adds the value {@link #received} to it.
+ * {@link TransferSource} names a session also adds the value {@link #received} to it.
  *
  * <pre>
  *  state   = 1 (u8) id host(text) clientId(text) user(text) expiry closed willDelay flags(u8) will(block) [claims]

@@ -18,7 +18,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.broker.feature.link.queue.QueueBridges;
+import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
@@ -551,15 +551,15 @@ public final class Queue implements MessageContainer {
         return requireNonNull(parts.prepared());
     }
 
-    public boolean hasBridges() {
-        return parts.bridges() != null;
+    public boolean hasLinks() {
+        return parts.links() != null;
     }
 
-    public QueueBridges bridges() {
+    public QueueLinks links() {
         parts.loop().assertCurrent();
-        if (parts.bridges() == null) {
-            parts.setBridges(new QueueBridges(parts, parts.dispatcher()));
+        if (parts.links() == null) {
+            parts.setLinks(new QueueLinks(parts, parts.dispatcher()));
         }
-        return requireNonNull(parts.bridges());
+        return requireNonNull(parts.links());
     }
 }

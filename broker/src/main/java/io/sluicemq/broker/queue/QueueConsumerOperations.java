@@ -150,8 +150,8 @@ public final class QueueConsumerOperations {
             queue.remove();
             return;
         }
-        if (queue.bridges() != null) {
-            queue.bridges().rescan();
+        if (queue.links() != null) {
+            queue.links().rescan();
         }
         queue.expiryTimer().restart();
         queue.dispatcher().dispatch();
@@ -204,8 +204,8 @@ public final class QueueConsumerOperations {
      */
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
-        if (queue.bridges() != null && consumer.isLocal()) {
-            queue.bridges().demand().onDrain();
+        if (queue.links() != null && consumer.isLocal()) {
+            queue.links().demand().onDrain();
         }
         if (consumer.prefetchWindow() != null) {
             consumer.prefetchWindow().admitOneMore(); // the client would conclude that the queue is empty
@@ -292,8 +292,8 @@ public final class QueueConsumerOperations {
             ifEmpty.run();
             return;
         }
-        if (queue.bridges() != null && !receiver.isAdmin()) {
-            queue.bridges().demand().onGet();
+        if (queue.links() != null && !receiver.isAdmin()) {
+            queue.links().demand().onGet();
         }
         queue.dispatcher().get(receiver, ifEmpty);
     }

@@ -15,7 +15,7 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.link.queue.QueueBridges;
+import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.metrics.QueueCounters;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent;
@@ -72,8 +72,8 @@ final class QueueCoordinator extends QueueState {
     /** Null unless this is a last-value queue. */
     private final @Nullable LastValueIndex lastValues;
 
-    /** Null until a bridge to another broker uses the queue. */
-    private @Nullable QueueBridges bridges;
+    /** Null until a link to another broker uses the queue. */
+    private @Nullable QueueLinks links;
 
     /** Null until an XA branch uses the queue. */
     private @Nullable PreparedMessages prepared;
@@ -180,12 +180,12 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Nullable
-    QueueBridges bridges() {
-        return bridges;
+    QueueLinks links() {
+        return links;
     }
 
-    void setBridges(@Nullable QueueBridges bridges) {
-        this.bridges = bridges;
+    void setLinks(@Nullable QueueLinks links) {
+        this.links = links;
     }
 
     @Nullable
@@ -394,16 +394,16 @@ final class QueueCoordinator extends QueueState {
             lastValues.onLengthChanged();
         }
         observers().onDemandChanged();
-        if (bridges != null) {
-            bridges.demand().onChanged();
+        if (links != null) {
+            links.demand().onChanged();
         }
     }
 
     @Override
     public void onDispatched(QueueEntry entry) {
         consumerTimeouts.onDispatched(entry);
-        if (bridges != null) {
-            bridges.demand().onDispatched(entry);
+        if (links != null) {
+            links.demand().onDispatched(entry);
         }
     }
 
@@ -475,8 +475,8 @@ final class QueueCoordinator extends QueueState {
         }
         dispatcher.onQueueDeleted(facade.spec());
         observers().onQueueDeleted();
-        if (bridges != null) {
-            bridges.onRemoved();
+        if (links != null) {
+            links.onRemoved();
         }
     }
 }

@@ -95,7 +95,7 @@ public final class QueuePersistence {
             queue.facade().prepared().restore(messages.holds());
         }
         if (messages.transfers() != null) {
-            queue.facade().bridges().restore(messages.transfers(), queue.pager());
+            queue.facade().links().restore(messages.transfers(), queue.pager());
         }
     }
 

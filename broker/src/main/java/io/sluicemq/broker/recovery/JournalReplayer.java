@@ -10,8 +10,8 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
-import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.checkpoint.PositionSet;
@@ -140,7 +140,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.DUPLICATE_IDS -> duplicateIds.restoreAll(payload);
                 case JournalRecordType.BODY -> {
                     MessageRecord.check(payload);
-                    linkChunks(position, payload);
+                    referenceChunks(position, payload);
                     bodyHeaders.put(position, MessageRecord.headerBytes(payload));
                 }
                 case JournalRecordType.CHUNK -> chunks.onChunk(position, payload);
@@ -172,13 +172,13 @@ public final class JournalReplayer implements JournalReplayVisitor {
             chunks.onChunk(to, payload);
         } else if (type != JournalRecordType.PAGED) {
             moves.put(from, to);
-            linkChunks(to, payload);
+            referenceChunks(to, payload);
         }
     }
 
-    private void linkChunks(long position, ByteBuffer message) {
+    private void referenceChunks(long position, ByteBuffer message) {
         if (MessageRecord.isChunked(message)) {
-            chunks.onLinked(position, MessageRecord.sequenceId(message), MessageRecord.bodyBytes(message));
+            chunks.onReference(position, MessageRecord.sequenceId(message), MessageRecord.bodyBytes(message));
         }
     }
 
@@ -201,14 +201,14 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     private void message(long position, ByteBuffer payload) throws MalformedRecordException {
         MessageRecord.check(payload);
-        linkChunks(position, payload);
+        referenceChunks(position, payload);
         duplicateIds.restore(MessageRecord.duplicateId(payload));
-        StreamSequence sequence = MessageRecord.sequence(payload);
-        if (sequence != null && sequence.streamId() < 0) {
+        TransferSource sequence = MessageRecord.sequence(payload);
+        if (sequence != null && sequence.sourceId() < 0) {
             throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
         } else if (sequence != null) {
             extensions.forEach(each -> each.onSequence(sequence));
-            updates.removed(sequence.streamId(), sequence.number());
+            updates.removed(sequence.sourceId(), sequence.number());
         }
         int count = MessageRecord.queueCount(payload);
         int portion = BrokerJournal.portion(payload.remaining(), count);

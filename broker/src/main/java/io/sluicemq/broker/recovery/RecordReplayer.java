@@ -2,7 +2,7 @@ package io.sluicemq.broker.recovery;
 
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.journal.TransferSource;
 import java.nio.ByteBuffer;
 
 /**
@@ -21,5 +21,5 @@ public interface RecordReplayer {
     void replay(ByteBuffer record, JournalReplayer core) throws MalformedRecordException;
 
     /** A message record carries this sequence number, whose ID may belong to another extension. */
-    void onSequence(StreamSequence sequence);
+    void onSequence(TransferSource sequence);
 }

@@ -9,7 +9,7 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.ConversionStore;
@@ -33,7 +33,7 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.link.BridgeSession;
+import io.sluicemq.broker.feature.link.LinkSession;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.host.address.SessionAddressOperations;
@@ -57,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  * requests. Owned by the connection's loop.
  */
 @LoopOwned
-public final class ServerSession implements BridgeSession, UnsentMessageBudget.Receiver {
+public final class ServerSession implements LinkSession, UnsentMessageBudget.Receiver {
 
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
@@ -231,7 +231,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
         }
-        if (parts.stream().anyMatch(BridgeOperations.class::isInstance)) {
+        if (parts.stream().anyMatch(LinkOperations.class::isInstance)) {
             // A refusal would close the connection of all linked queues. The new channel's links are refused instead.
             budget.adjust(SessionBudget.CHANNEL_BYTES);
         } else if (budget.reserve(SessionBudget.CHANNEL_BYTES) instanceof BrokerError refusal) {

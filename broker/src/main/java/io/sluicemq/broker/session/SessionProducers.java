@@ -4,8 +4,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.BodyStore;
@@ -32,7 +32,7 @@ import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.feature.link.BridgeSession;
+import io.sluicemq.broker.feature.link.LinkSession;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
@@ -62,7 +62,7 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
+        implements LinkSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
@@ -410,7 +410,7 @@ public final class SessionProducers
         // A divert's copy must not keep a reply from crossing its link.
         if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE
                 || !host.rules().diverts().isEmpty() && isReply(message))
-                && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
+                && host.replyRoutes().find(LinkQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
             result = remote;
         }
         if (!(result instanceof RoutingResult route)) {

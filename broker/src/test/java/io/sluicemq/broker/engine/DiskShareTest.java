@@ -552,7 +552,7 @@ class DiskShareTest {
     void shouldRationTheReserveAmongLinks() {
         startOnAFullDisk(0);
 
-        assertRationed(() -> new TestInboundStream(greedy, "s" + broker.log().end()).opened.error);
+        assertRationed(() -> new TestInboundSequence(greedy, "s" + broker.log().end()).opened.error);
     }
 
     private XaResult ask(Consumer<Consumer<XaResult>> request) {

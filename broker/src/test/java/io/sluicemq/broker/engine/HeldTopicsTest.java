@@ -5,11 +5,11 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.link.InboundSequence;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -37,7 +37,7 @@ class HeldTopicsTest {
     /** How often the sender has examined a message's topic. */
     private int examined;
 
-    private final BridgeQueueSpec spec = new BridgeQueueSpec(
+    private final LinkQueueSpec spec = new LinkQueueSpec(
             "amq.link.q", "link", "b", 2, "t.#", WildcardPattern.of("t.#")::matches, topic -> ++examined > 0,
             queue -> false, false, false);
 
@@ -56,10 +56,10 @@ class HeldTopicsTest {
     }
 
     private void openSender() {
-        List<BridgeInterest> all = List.of(new BridgeInterest(TOPICS, "t.#", true, List.of("b")));
+        List<LinkInterest> all = List.of(new LinkInterest(TOPICS, "t.#", true, List.of("b")));
         client.<Void>asks(reply -> TestLinkConsumer.links(client).updateQueue(spec, all, reply)).result();
         link = new TestLinkConsumer(
-                client, new BridgeConsumerSpec(spec.queue(), "link", "b", List.of(), 2, null, 1000, false), 0);
+                client, new LinkConsumerSpec(spec.queue(), "link", "b", List.of(), 2, null, 1000, false), 0);
     }
 
     private void publish(String topic, String text) {
@@ -167,20 +167,20 @@ class HeldTopicsTest {
         }
     }
 
-    private InboundStream openReceiver() {
-        InboundStream stream = client.<InboundStream>asks(
+    private InboundSequence openReceiver() {
+        InboundSequence stream = client.<InboundSequence>asks(
                 reply -> TestLinkConsumer.links(client).receivePublished(null, spec, () -> {}, reply)).result();
         client.does(() -> stream.isolateTopics(MAX_IN_TRANSIT, () -> {}));
         return stream;
     }
 
     /** Opens a receiver, and sends it one message more than the limit of the first topic's subscription. */
-    private InboundStream overdraw(String queue, String... topics) {
+    private InboundSequence overdraw(String queue, String... topics) {
         client.declaresDurable(queue, Map.of());
         for (String topic : topics) {
             client.<Void>asks(reply -> client.client.topology().bind(binding(queue, topic), reply)).result();
         }
-        InboundStream stream = openReceiver();
+        InboundSequence stream = openReceiver();
         IntStream.range(0, 3).forEach(_ -> receive(stream, topics[0]).result());
         return stream;
     }
@@ -189,7 +189,7 @@ class HeldTopicsTest {
         return new BindingSpec(TOPICS, queue, false, topic, Map.of());
     }
 
-    private RecordingCallback<Void> receive(InboundStream stream, String topic) {
+    private RecordingCallback<Void> receive(InboundSequence stream, String topic) {
         return client.asks(reply -> {
             Completion completion = client.completion(reply);
             stream.publish(TestBroker.persistent(TOPICS, topic, ""), 0, completion, new TestProducer(client.loop));
@@ -205,7 +205,7 @@ class HeldTopicsTest {
 
     @Test
     void shouldReleaseATopicThatAFullSubscriptionNoLongerReceives() {
-        InboundStream stream = overdraw("full", "t.a", "t.b");
+        InboundSequence stream = overdraw("full", "t.a", "t.b");
 
         client.<Void>asks(reply -> client.client.topology().unbind(binding("full", "t.a"), reply)).result();
         broker.advanceMillis(100);
@@ -215,7 +215,7 @@ class HeldTopicsTest {
 
     @Test
     void shouldReleaseTheTopicsOfADeletedSubscription() {
-        InboundStream stream = overdraw("full", "t.a");
+        InboundSequence stream = overdraw("full", "t.a");
 
         broker.queue("full").loop().execute(broker.queue("full")::remove);
         broker.settle();
@@ -227,7 +227,7 @@ class HeldTopicsTest {
     @ValueSource(booleans = {false, true})
     void shouldHoldTheTopicBeforeTheFirstMessageOfANewLink(boolean limitOnTopic) {
         String topic = limitOnTopic ? "t.limited" : "t.a";
-        InboundStream old = overdraw(limitOnTopic ? "unlimited" : "full", topic);
+        InboundSequence old = overdraw(limitOnTopic ? "unlimited" : "full", topic);
         client.does(() -> old.close(false));
 
         assertThat(openReceiver().heldTopics()).containsExactly(topic);
@@ -235,7 +235,7 @@ class HeldTopicsTest {
 
     @Test
     void shouldHoldOnlyTheTopicThatExceedsItsRate() {
-        InboundStream stream = overdraw("unlimited", "t.paced", "t.free");
+        InboundSequence stream = overdraw("unlimited", "t.paced", "t.free");
         receive(stream, "t.free").result();
         broker.advanceMillis(2800);
         assertThat(stream.heldTopics()).containsExactly("t.paced");

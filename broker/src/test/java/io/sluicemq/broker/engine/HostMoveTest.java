@@ -139,11 +139,11 @@ class HostMoveTest {
     void shouldKeepTheMarkAndTheMessagesInDoubtOfALink() {
         fill(List.of("sent", "unsent"));
         TestLinkConsumer.numbered(client, "b", 1).resolves(0).result();
-        new TestInboundStream(client, "link").publishes(5).result();
+        new TestInboundSequence(client, "link").publishes(5).result();
 
         move();
 
-        assertThat(new TestInboundStream(client, "link").mark()).isEqualTo(5);
+        assertThat(new TestInboundSequence(client, "link").mark()).isEqualTo(5);
         assertThat(drain()).startsWith("unsent").doesNotContain("sent").hasSize(2);
     }
 

@@ -2,9 +2,9 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.bridge.BridgeDelivery;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -30,7 +30,7 @@ class LinkCrashScheduleIT {
     private final List<RecordingCallback<Void>> outcomes = new ArrayList<>();
     private SplittableRandom random;
     private TestLinkConsumer sender;
-    private TestInboundStream receiver;
+    private TestInboundSequence receiver;
     private int settled;
 
     @ParameterizedTest
@@ -83,7 +83,7 @@ class LinkCrashScheduleIT {
 
     private void reconnect(int credit) {
         sender = TestLinkConsumer.numbered(client(0), "b", credit);
-        receiver = new TestInboundStream(client(1), sender.handle.streamId());
+        receiver = new TestInboundSequence(client(1), sender.handle.sequenceId());
         if (random.nextBoolean()) {
             brokers[0].pauseDisk();
         }
@@ -101,7 +101,7 @@ class LinkCrashScheduleIT {
 
     private void transfer() {
         if (outcomes.size() < sender.deliveries.size()) {
-            BridgeDelivery next = sender.delivery(outcomes.size());
+            LinkDelivery next = sender.delivery(outcomes.size());
             outcomes.add(receiver.publishes(next.number(), next.message().forwarded(next.path(), List.of())));
         }
     }

@@ -2,14 +2,14 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.DemandSource;
-import io.sluicemq.api.bridge.QueueDemand;
-import io.sluicemq.api.bridge.QueueWatchSpec;
-import io.sluicemq.api.bridge.QueueWatchSpec.Detail;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.api.link.QueueWatchSpec.Detail;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -32,9 +32,9 @@ class LinkDemandTest {
         }
     }
 
-    private final class RecordingWatch implements BridgeOperations.QueueListener {
+    private final class RecordingWatch implements LinkOperations.QueueListener {
         final Map<String, QueueDemand> queues = new HashMap<>();
-        BridgeOperations.Watch watch;
+        LinkOperations.Watch watch;
         int events;
 
         RecordingWatch(String peer, int maxHops, Detail detail) {
@@ -66,7 +66,7 @@ class LinkDemandTest {
         List<DemandSource> sources =
                 via.length == 0 ? List.of() : List.of(new DemandSource(DemandSource.ALL, List.of(via)));
         return new TestLinkConsumer(
-                client, new BridgeConsumerSpec("q", peer, peer, sources, maxHops, null, 1000, false), credit);
+                client, new LinkConsumerSpec("q", peer, peer, sources, maxHops, null, 1000, false), credit);
     }
 
     private void publish(String text, String... path) {
@@ -87,7 +87,7 @@ class LinkDemandTest {
         client.declares("other", Map.of());
         client.declares("q-subscription", Map.of("x-topic", "t"));
         assertThat(watch.queues).containsOnlyKeys("q", "q2");
-        assertThat(broker.queue("other").hasBridges()).isFalse();
+        assertThat(broker.queue("other").hasLinks()).isFalse();
 
         client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         client.does(watch.watch::close);
@@ -160,7 +160,7 @@ class LinkDemandTest {
         client.declares("q", Map.of());
         DemandSource near = new DemandSource("red", List.of("c"));
         DemandSource far = new DemandSource(DemandSource.ALL, List.of("a", "c"));
-        new TestLinkConsumer(client, new BridgeConsumerSpec("q", "c", "c", List.of(far, near), 9, null, 1000, false),
+        new TestLinkConsumer(client, new LinkConsumerSpec("q", "c", "c", List.of(far, near), 9, null, 1000, false),
                 1);
 
         assertThat(new RecordingWatch("a", 9, Detail.CONSUMERS).demand().sources()).containsExactly(near);

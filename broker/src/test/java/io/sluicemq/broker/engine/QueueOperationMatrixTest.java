@@ -31,13 +31,13 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
-import io.sluicemq.api.bridge.BridgeConsumerHandle;
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.bridge.BridgeConsumerTarget;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.link.LinkConsumerHandle;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
@@ -488,8 +488,8 @@ class QueueOperationMatrixTest {
         }
 
         Outcome takeOverLink() {
-            BridgeConsumerSpec link = new BridgeConsumerSpec(queue, "link", "b", List.of(), 1, null, 1000, false);
-            class Target extends TestConsumer implements BridgeConsumerTarget {
+            LinkConsumerSpec link = new LinkConsumerSpec(queue, "link", "b", List.of(), 1, null, 1000, false);
+            class Target extends TestConsumer implements LinkConsumerTarget {
                 Target() {
                     super(Attempt.this.client);
                 }
@@ -499,7 +499,7 @@ class QueueOperationMatrixTest {
                     throw new AssertionError(reason);
                 }
             }
-            return this.<BridgeConsumerHandle>ask(
+            return this.<LinkConsumerHandle>ask(
                     reply -> TestLinkConsumer.links(client).subscribe(link, new Target(), reply));
         }
     }

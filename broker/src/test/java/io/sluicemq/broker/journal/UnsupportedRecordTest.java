@@ -57,12 +57,12 @@ class UnsupportedRecordTest {
         Message message = new Message(
                 StubMessageFormat.AMQP, "", "q", List.of(), new byte[1], new byte[1], true, 0, Message.NO_TTL, null);
         byte[] names = MessageRecord.names(message);
-        ByteBuffer copy = ByteBuffer.allocate(MessageRecord.length(message, names, 1) + StreamSequence.BYTES)
+        ByteBuffer copy = ByteBuffer.allocate(MessageRecord.length(message, names, 1) + TransferSource.BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN);
-        MessageRecord.encode(copy, message, names, new long[] {1}, 1, 0, new StreamSequence(-7, 1));
+        MessageRecord.encode(copy, message, names, new long[] {1}, 1, 0, new TransferSource(-7, 1));
 
         assertRefused(JournalRecordType.MESSAGE, copy.array());
         assertRefused(JournalRecordType.LINK,
-                new BridgeRecord.Transfers(1, 1, "amq.copies.-7", "", List.of()).encode());
+                new LinkRecord.Transfers(1, 1, "amq.copies.-7", "", List.of()).encode());
     }
 }

@@ -8,7 +8,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.PolicyDefinition;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.settings.QueueSettings.Origin;
@@ -81,7 +81,7 @@ class QueueSettingsTest {
     @Test
     void shouldKeepTheFilterOfABridgeQueue() throws Exception {
         QueueSpec queue = new QueueSpec(
-                BridgeQueueSpec.PREFIX + "a", true, false, false, Map.of(BridgeQueueSpec.ARGUMENT, "bridge"),
+                LinkQueueSpec.PREFIX + "a", true, false, false, Map.of(LinkQueueSpec.ARGUMENT, "bridge"),
                 QueueKind.LINK);
         QueueOptions declared = QueueOptions.parse(queue, "/");
 

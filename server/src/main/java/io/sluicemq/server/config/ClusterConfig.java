@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.transport.TlsServerContext;
 import java.util.Map;
@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
 public record ClusterConfig(
         ClusterOptions options,
         ClusterConfigKeys.FollowerClients followerClients,
-        Map<String, BridgeUrl> clientUris,
+        Map<String, LinkUrl> clientUris,
         @Nullable TlsServerContext serverTls,
-        BridgeTlsConfig clientTls) {
+        LinkTlsConfig clientTls) {
 
     public ClusterOptions.NodeAddress ownAddress() {
         return Objects.requireNonNull(options.nodes().get(options.node()));

@@ -66,7 +66,7 @@ public final class ClusterConfigKeys {
 
     static final Option<String> CLIENT_URI = Option.of(
             "client-uri",
-            BridgeConfigKeys.URL,
+            LinkConfigKeys.URL,
             "Address at which clients reach the node. It is advertised to AMQP 1.0 clients for"
                     + " failover, and is required with `follower-clients: redirect`.")
             .example("amqps://a.example:5671");

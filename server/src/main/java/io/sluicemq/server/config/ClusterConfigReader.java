@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.TrustStores;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -46,11 +46,11 @@ public final class ClusterConfigReader {
     private final ConfigValues section;
     private final List<ConfigProblem> problems = new ArrayList<>();
     private final Map<String, NodeAddress> nodes = new LinkedHashMap<>();
-    private final Map<String, BridgeUrl> clientUris = new LinkedHashMap<>();
+    private final Map<String, LinkUrl> clientUris = new LinkedHashMap<>();
     private final Map<HostPort, String> usedPorts = new HashMap<>();
     private ClusterOptions.@Nullable MutualTls mutualTls;
     private @Nullable TlsServerContext serverTls;
-    private BridgeTlsConfig clientTls = BridgeTlsConfig.DEFAULT;
+    private LinkTlsConfig clientTls = LinkTlsConfig.DEFAULT;
 
     private ClusterConfigReader(ConfigValues root) {
         this.root = root;
@@ -125,7 +125,7 @@ public final class ClusterConfigReader {
                 port,
                 readPort(key, node, ClusterConfigKeys.TRANSFER_PORT, port + 1),
                 readPort(key, node, ClusterConfigKeys.FORWARD_PORT, port + 2)));
-        node.find(ClusterConfigKeys.CLIENT_URI).flatMap(BridgeUrl::parse).ifPresent(uri -> clientUris.put(name, uri));
+        node.find(ClusterConfigKeys.CLIENT_URI).flatMap(LinkUrl::parse).ifPresent(uri -> clientUris.put(name, uri));
         if (!clientUris.containsKey(name)
                 && section.get(ClusterConfigKeys.FOLLOWER_CLIENTS) == FollowerClients.REDIRECT) {
             report(node.location(), key, "has no 'client-uri', which follower-clients: redirect requires");
@@ -158,7 +158,7 @@ public final class ClusterConfigReader {
                     certificate, key, ca, TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_3,
                     passwords);
             TlsFiles.Identity identity = TlsFiles.identity(certificate, key, passwords);
-            clientTls = new BridgeTlsConfig(
+            clientTls = new LinkTlsConfig(
                     TlsFiles.trusted(ca, passwords.ca()), identity.chain(), identity.key(), serverTls.versions());
             mutualTls = managers(clientTls);
         } catch (TlsFileException e) {
@@ -174,7 +174,7 @@ public final class ClusterConfigReader {
         }
     }
 
-    private static ClusterOptions.MutualTls managers(BridgeTlsConfig tls) throws GeneralSecurityException, IOException {
+    private static ClusterOptions.MutualTls managers(LinkTlsConfig tls) throws GeneralSecurityException, IOException {
         char[] password = {};
         KeyStore identity = KeyStore.getInstance(KeyStore.getDefaultType());
         identity.load(null, null);

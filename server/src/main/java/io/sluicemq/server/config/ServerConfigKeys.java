@@ -104,8 +104,8 @@ public final class ServerConfigKeys {
             RoutingRuleConfig.DIVERTS,
             RoutingRuleConfig.VIRTUAL_TOPICS,
             VhostConfigKeys.VIRTUAL_HOST_LIMITS,
-            BridgeConfigKeys.BRIDGES,
-            BridgeConfigKeys.FEDERATIONS,
+            LinkConfigKeys.BRIDGES,
+            LinkConfigKeys.FEDERATIONS,
             ClusterConfigKeys.CLUSTER,
             ShardsConfig.SHARDS);
 
@@ -115,7 +115,7 @@ public final class ServerConfigKeys {
                     RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.GROUPS,
                     UserConfigKeys.USERS_FILE, IdentityProviderConfig.OAUTH2, IdentityProviderConfig.LDAP,
-                    DeclarationConfigKeys.DECLARATIONS, BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS);
+                    DeclarationConfigKeys.DECLARATIONS, LinkConfigKeys.BRIDGES, LinkConfigKeys.FEDERATIONS);
 
     private ServerConfigKeys() {}
 }

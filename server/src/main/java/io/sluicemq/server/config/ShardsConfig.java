@@ -1,7 +1,7 @@
 package io.sluicemq.server.config;
 
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -21,7 +21,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The validated {@code shards} section, with the contents of its files, and the declarations of its options. */
-public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
+public record ShardsConfig(ShardList list, String secret, LinkTlsConfig tls,
         Map<String, String> placements) {
 
     /** Failed logins never lock the other shards out, so the secret must withstand guessing. */
@@ -36,7 +36,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
 
     static final Option<String> SECRET = Option.of(
             "secret",
-            BridgeConfigKeys.PASSWORD.type().where(
+            LinkConfigKeys.PASSWORD.type().where(
                     "a secret of at least " + MIN_SECRET_LENGTH + " characters, without NUL characters",
                     text -> text.length() >= MIN_SECRET_LENGTH),
             "Secret that all shards share. It gives full access to every shard. The variable"
@@ -61,7 +61,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
 
     static final Option<List<String>> URLS = Option.of(
             "urls",
-            BridgeConfigKeys.URLS.type(),
+            LinkConfigKeys.URLS.type(),
             "Messaging listener of each node of the shard, as the other shards reach it. Only a loopback address"
                     + " may be unencrypted.")
             .required().example("amqps://a.example:5671");
@@ -94,7 +94,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
     static final ConfigSection SHARDS = new ConfigSection(
             "shards",
             "If present, the broker or its cluster is one of several [shards](../guides/shards.md).",
-            NAME, SECRET, SECRET_FILE, CATALOG, MEMBERS, PLACEMENTS, BridgeConfigKeys.TLS);
+            NAME, SECRET, SECRET_FILE, CATALOG, MEMBERS, PLACEMENTS, LinkConfigKeys.TLS);
 
     /** Whether a reload applies a key such as {@code shards.members}. */
     public static boolean isReloadable(String key) {
@@ -108,7 +108,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
         }
         ConfigValues section = settings.section(SHARDS);
         List<ConfigProblem> problems = new ArrayList<>();
-        BridgeConfigReader reader = new BridgeConfigReader(section, SHARDS.key(), false, problems);
+        LinkConfigReader reader = new LinkConfigReader(section, SHARDS.key(), false, problems);
         if (!settings.has(ServerConfigKeys.DATA)) {
             reader.report(NAME, "requires a data directory, in which a shard stores its identity: expected data");
         }
@@ -118,9 +118,9 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
             section.find(option).filter(name -> !names.contains(name)).ifPresent(name -> reader.report(option,
                     "has the " + option.key() + " '" + name + "': expected the name of an entry of members " + names));
         }
-        if (section.has(BridgeConfigKeys.TLS)
-                && !members.stream().flatMap(each -> each.urls().stream()).allMatch(BridgeUrl::tls)) {
-            reader.report(BridgeConfigKeys.TLS, "has tls and an unencrypted URL: expected only amqps URLs");
+        if (section.has(LinkConfigKeys.TLS)
+                && !members.stream().flatMap(each -> each.urls().stream()).allMatch(LinkUrl::tls)) {
+            reader.report(LinkConfigKeys.TLS, "has tls and an unencrypted URL: expected only amqps URLs");
         }
         if (section.has(SECRET) == section.has(SECRET_FILE)) {
             reader.report(SECRET_FILE, section.has(SECRET)
@@ -128,7 +128,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
                     : "has no secret: expected secret or secret-file");
         }
         String secret = reader.secret(SECRET, SECRET_FILE);
-        BridgeTlsConfig tls = reader.tls(section.section(BridgeConfigKeys.TLS));
+        LinkTlsConfig tls = reader.tls(section.section(LinkConfigKeys.TLS));
         Map<String, String> placements = placements(settings, names, problems);
         if (secret == null || !problems.isEmpty()) {
             throw new ConfigException(problems);
@@ -145,8 +145,8 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
         for (ConfigValues entry : settings.section(SHARDS).list(PLACEMENTS)) {
             String name = entry.get(VIRTUAL_HOST);
             List<String> shards = entry.find(PLACED_ON).orElse(List.of());
-            BridgeConfigReader reader =
-                    new BridgeConfigReader(entry, "shards.placements[" + name + "]", false, problems);
+            LinkConfigReader reader =
+                    new LinkConfigReader(entry, "shards.placements[" + name + "]", false, problems);
             if (!virtualHosts.contains(name)) {
                 reader.report(VIRTUAL_HOST,
                         "has an unknown virtual host: " + VhostConfigKeys.hintForUnknown(name, virtualHosts));
@@ -164,12 +164,12 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
 
     private static List<ShardList.Shard> members(ConfigValues section, List<ConfigProblem> problems) {
         List<ShardList.Shard> members = new ArrayList<>();
-        Map<BridgeUrl, String> taken = new HashMap<>();
+        Map<LinkUrl, String> taken = new HashMap<>();
         for (ConfigValues member : section.list(MEMBERS)) {
             String name = member.get(MEMBER_NAME);
-            BridgeConfigReader reader = new BridgeConfigReader(member, "shards.members[" + name + "]", false, problems);
-            List<BridgeUrl> urls = reader.urls(URLS);
-            for (BridgeUrl url : urls) {
+            LinkConfigReader reader = new LinkConfigReader(member, "shards.members[" + name + "]", false, problems);
+            List<LinkUrl> urls = reader.urls(URLS);
+            for (LinkUrl url : urls) {
                 if (!url.tls() && !HostPort.isLoopback(url.host())) {
                     reader.report(URLS, "has the unencrypted URL " + url + ": expected amqps, or a loopback address");
                 }
@@ -177,8 +177,8 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
                     reader.report(URLS, "repeats " + url + " of shard " + other + ": expected one URL for each node");
                 }
             }
-            List<BridgeUrl> clientUrls = member.find(CLIENT_URLS).orElse(member.get(URLS)).stream()
-                    .map(url -> BridgeUrl.parse(url).orElseThrow()).toList();
+            List<LinkUrl> clientUrls = member.find(CLIENT_URLS).orElse(member.get(URLS)).stream()
+                    .map(url -> LinkUrl.parse(url).orElseThrow()).toList();
             members.add(new ShardList.Shard(name, urls, clientUrls, false));
         }
         return members;

@@ -1,8 +1,8 @@
 package io.sluicemq.server.rabbitmq;
 
-import io.sluicemq.api.bridge.Amqp091LinkClient;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.Amqp091LinkClient;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Holder;
@@ -21,7 +21,7 @@ public record RabbitMqLinkClient(Duration timeout, ResourceLedger connectionMemo
     private static final Codec CODEC = new Amqp091LinkCodec();
 
     @Override
-    public Amqp091LinkClient.Connection connect(BridgeUrl url, BridgePeerConfig peer, String name, Share memory,
+    public Amqp091LinkClient.Connection connect(LinkUrl url, LinkPeerConfig peer, String name, Share memory,
             Loop loop,
             ConnectionListener listener) {
         RabbitMqLinkConnection connection = new RabbitMqLinkConnection(peer, loop, listener, memory);

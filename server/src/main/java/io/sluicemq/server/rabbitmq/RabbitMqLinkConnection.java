@@ -13,12 +13,12 @@ import com.rabbitmq.client.impl.AMQConnection;
 import com.rabbitmq.client.impl.ConnectionParams;
 import com.rabbitmq.client.impl.ForgivingExceptionHandler;
 import com.rabbitmq.client.impl.FrameHandler;
-import io.sluicemq.api.bridge.Amqp091LinkClient;
-import io.sluicemq.api.bridge.Amqp091LinkClient.ChannelListener;
-import io.sluicemq.api.bridge.Amqp091LinkClient.ConnectionListener;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.Amqp091LinkClient;
+import io.sluicemq.api.link.Amqp091LinkClient.ChannelListener;
+import io.sluicemq.api.link.Amqp091LinkClient.ConnectionListener;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.resource.Share;
 import java.io.IOException;
@@ -56,7 +56,7 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     private static final int READ_AHEAD_BYTES = 1 << 20;
     private static final int CLOSE_MILLIS = 2000;
 
-    final BridgePeerConfig peer;
+    final LinkPeerConfig peer;
     /** The executors of the channels that have not finished closing. */
     final Set<ExecutorService> channels = ConcurrentHashMap.newKeySet();
 
@@ -71,14 +71,14 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
     private volatile @Nullable Connection connection;
     private volatile boolean closed;
 
-    RabbitMqLinkConnection(BridgePeerConfig peer, Loop loop, ConnectionListener listener, Share memory) {
+    RabbitMqLinkConnection(LinkPeerConfig peer, Loop loop, ConnectionListener listener, Share memory) {
         this.memory = memory;
         this.peer = peer;
         this.loop = loop;
         this.listener = listener;
     }
 
-    void start(BridgeUrl url, String name, int timeoutMillis) {
+    void start(LinkUrl url, String name, int timeoutMillis) {
         THREADS.newThread(() -> {
             try {
                 ConnectionFactory factory = factory(url);
@@ -103,7 +103,7 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
         }).start();
     }
 
-    private ConnectionFactory factory(BridgeUrl url) throws IOException, GeneralSecurityException {
+    private ConnectionFactory factory(LinkUrl url) throws IOException, GeneralSecurityException {
         ConnectionFactory factory = new ConnectionFactory() {
             @Override
             protected AMQConnection createConnection(ConnectionParams params, FrameHandler frames,
@@ -144,7 +144,7 @@ final class RabbitMqLinkConnection implements Amqp091LinkClient.Connection {
         return factory;
     }
 
-    private static SSLContext tlsContext(BridgeTlsConfig tls) throws IOException, GeneralSecurityException {
+    private static SSLContext tlsContext(LinkTlsConfig tls) throws IOException, GeneralSecurityException {
         KeyStore trusted = emptyStore();
         for (X509Certificate each : tls.trusted()) {
             trusted.setCertificateEntry("ca" + trusted.size(), each);

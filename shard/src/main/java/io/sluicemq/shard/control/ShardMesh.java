@@ -3,9 +3,9 @@ package io.sluicemq.shard.control;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;
@@ -62,7 +62,7 @@ public final class ShardMesh implements ShardNetwork, Protocol {
         }
     }
 
-    private record Credentials(String secret, BridgeTlsConfig tls) {}
+    private record Credentials(String secret, LinkTlsConfig tls) {}
 
     /** The sum over all sessions. */
     final ConcurrentCounter pendingBytes = new ConcurrentCounter();
@@ -81,7 +81,7 @@ public final class ShardMesh implements ShardNetwork, Protocol {
     private boolean running;
 
     public ShardMesh(
-            Loop home, OutboundConnector connector, ShardList list, String secret, BridgeTlsConfig tls,
+            Loop home, OutboundConnector connector, ShardList list, String secret, LinkTlsConfig tls,
             Verifier verifier) {
         this.home = home;
         this.connector = connector;
@@ -120,7 +120,7 @@ public final class ShardMesh implements ShardNetwork, Protocol {
     }
 
     /** Applies to later connections. */
-    public void setCredentials(String secret, BridgeTlsConfig tls) {
+    public void setCredentials(String secret, LinkTlsConfig tls) {
         post(() -> credentials.publish(new Credentials(secret, tls)));
     }
 
@@ -339,8 +339,8 @@ public final class ShardMesh implements ShardNetwork, Protocol {
 
         void dial() {
             if (peers.get(name) == this) {
-                List<BridgeUrl> urls = list().find(name).orElseThrow().urls();
-                BridgeUrl url = urls.get(Math.floorMod(failures, urls.size()));
+                List<LinkUrl> urls = list().find(name).orElseThrow().urls();
+                LinkUrl url = urls.get(Math.floorMod(failures, urls.size()));
                 prefix = url + ": ";
                 attempting = true;
                 connector.connect(url, credentials.get().tls, home, this);

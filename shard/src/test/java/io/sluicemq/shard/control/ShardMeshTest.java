@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.shard.ShardRequestException;
@@ -41,13 +41,13 @@ class ShardMeshTest {
 
     private ShardMesh mesh(String name) {
         ShardList list = new ShardList(name, "a", List.of(
-                new ShardList.Shard("a", List.of(new BridgeUrl(false, "a", 1)), false),
-                new ShardList.Shard("b", List.of(new BridgeUrl(false, "down", 1), new BridgeUrl(false, "b", 1)),
+                new ShardList.Shard("a", List.of(new LinkUrl(false, "a", 1)), false),
+                new ShardList.Shard("b", List.of(new LinkUrl(false, "down", 1), new LinkUrl(false, "b", 1)),
                         false)));
-        return new ShardMesh(loop, this::connect, list, "secret", BridgeTlsConfig.DEFAULT, new ShardMesh.Verifier() {});
+        return new ShardMesh(loop, this::connect, list, "secret", LinkTlsConfig.DEFAULT, new ShardMesh.Verifier() {});
     }
 
-    private void connect(BridgeUrl url, BridgeTlsConfig tls, Loop owner, OutboundConnector.ConnectHandler handler) {
+    private void connect(LinkUrl url, LinkTlsConfig tls, Loop owner, OutboundConnector.ConnectHandler handler) {
         owner.execute(() -> {
             if (partitioned || url.host().equals("down")) {
                 handler.onConnectFailed("connection refused");

@@ -121,7 +121,7 @@ public final class FileSystemDisk implements Disk {
         Path file = directory.resolve(name);
         synchronized (LOCKING) {
             try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS)) {
-                // In this order, because a backup creates its link before it releases its lock.
+                // In this order, because a backup creates its hard link before it releases its lock.
                 return channel.tryLock(FIRST_LOCK_OFFSET, FIRST_LOCK_OFFSET - 1, false) != null
                         && Files.getAttribute(file, "unix:nlink").equals(1);
             } catch (IOException | OverlappingFileLockException | UnsupportedOperationException e) {

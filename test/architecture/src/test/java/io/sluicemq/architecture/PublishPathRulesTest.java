@@ -37,8 +37,8 @@ class PublishPathRulesTest {
                 .containsOnly("SessionProducers.onRouted", "SessionProducers.publishRouted", "Request.store");
         assertThat(usersOf(BROKER + "session.SessionProducers", "publishRouted")).isEmpty();
         ArchitectureRules
-                .onlyFrom(BROKER + "feature.link.BridgeSession$Producers", "publishRouted",
-                        BROKER + "feature.link.StreamReceiver")
+                .onlyFrom(BROKER + "feature.link.LinkSession$Producers", "publishRouted",
+                        BROKER + "feature.link.SequenceReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))
                 .containsOnly("MessageOperation.publish", "MessageOperation.retry", "ReplayOperation.publish");

@@ -3,7 +3,7 @@ package io.sluicemq.peers;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.JMSContext;
 import java.io.IOException;
@@ -46,7 +46,7 @@ final class BridgedBroker implements AutoCloseable {
         return new JmsConnectionFactory(user, user, "amqp://127.0.0.1:" + port + options).createContext();
     }
 
-    BridgeStatus status() {
+    LinkStatus status() {
         return broker.links().getFirst();
     }
 
@@ -58,7 +58,7 @@ final class BridgedBroker implements AutoCloseable {
         }
     }
 
-    void awaitStatus(Consumer<BridgeStatus> assertion) {
+    void awaitStatus(Consumer<LinkStatus> assertion) {
         await().pollDelay(Duration.ZERO).atMost(TIMEOUT).untilAsserted(() -> assertion.accept(status()));
     }
 

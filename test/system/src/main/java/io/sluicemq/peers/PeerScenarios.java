@@ -7,8 +7,8 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
@@ -121,8 +121,8 @@ final class PeerScenarios {
             channel.queueDeclare("paused", true, false, true, Map.of("x-expires", 600_000));
             send(link.remote, peer.queueAddress("paused"));
             JMSConsumer consumer = consumer(link.local, "paused");
-            link.awaitStatus(status -> assertThat(status.links())
-                    .anyMatch(each -> each.state() == BridgeState.NO_CAPACITY && each.messages() > 0));
+            link.awaitStatus(status -> assertThat(status.destinations())
+                    .anyMatch(each -> each.state() == LinkState.NO_CAPACITY && each.messages() > 0));
             assertThat(channel.consumerCount("paused")).isPositive();
             expect(link, consumer, index -> true);
         }
@@ -179,8 +179,8 @@ final class PeerScenarios {
             for (int i = 0; i < count; i++) {
                 link.local.createProducer().send(link.local.createQueue(queue), "message " + i);
             }
-            link.awaitStatus(status -> assertThat(status.links())
-                    .anyMatch(each -> each.state() == BridgeState.REFUSED || each.state() == BridgeState.NO_CREDIT));
+            link.awaitStatus(status -> assertThat(status.destinations())
+                    .anyMatch(each -> each.state() == LinkState.REFUSED || each.state() == LinkState.NO_CREDIT));
 
             JMSConsumer consumer = consumer(link.remote, peer.queueAddress(queue));
             Set<String> received = new HashSet<>();
@@ -197,7 +197,7 @@ final class PeerScenarios {
             expect(link, consumer(link.remote, peer.queueAddress(type)), index -> true);
             link.awaitStatus(status -> {
                 assertThat(status.sent()).isEqualTo(MESSAGES);
-                assertThat(status.links()).extracting(BridgeStatus.Destination::unsettled).containsExactly(0L);
+                assertThat(status.destinations()).extracting(LinkStatus.Destination::unsettled).containsExactly(0L);
             });
         }
     }
@@ -268,7 +268,7 @@ final class PeerScenarios {
         try (BridgedBroker link = new BridgedBroker(peer, "federations", "guest", "topics: [prices]")) {
             JMSConsumer first = link.local.createConsumer(link.local.createTopic("prices"));
             JMSConsumer second = link.local.createConsumer(link.local.createTopic("prices"));
-            link.awaitStatus(status -> assertThat(status.links()).anyMatch(each -> each.credit() > 0));
+            link.awaitStatus(status -> assertThat(status.destinations()).anyMatch(each -> each.credit() > 0));
             link.remote.createProducer().send(link.remote.createTopic(peer.topicAddress("prices")), "42");
 
             assertThat(next(link, first).getBody(String.class)).isEqualTo("42");
@@ -310,8 +310,8 @@ final class PeerScenarios {
             send(link.local, "missing");
             send(link.local, "present");
             expect(link, consumer(link.remote, peer.queueAddress("present")), index -> true);
-            link.awaitStatus(status -> assertThat(status.links()).anySatisfy(each -> {
-                assertThat(each.state()).isEqualTo(BridgeState.REFUSED);
+            link.awaitStatus(status -> assertThat(status.destinations()).anySatisfy(each -> {
+                assertThat(each.state()).isEqualTo(LinkState.REFUSED);
                 assertThat(each.reasons().toString()).contains("missing");
             }));
 
@@ -325,7 +325,7 @@ final class PeerScenarios {
             link.local.createProducer().send(link.local.createQueue("kept"), "kept");
             link.awaitStatus(status -> {
                 assertThat(status.reason()).contains(reason).doesNotContain("hunter2");
-                assertThat(status.state()).isEqualTo(BridgeState.REFUSED);
+                assertThat(status.state()).isEqualTo(LinkState.REFUSED);
             });
             assertThat(next(link, consumer(link.local, "kept")).getBody(String.class)).isEqualTo("kept");
         }

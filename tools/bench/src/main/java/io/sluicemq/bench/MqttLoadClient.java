@@ -38,7 +38,7 @@ final class MqttLoadClient implements LoadGeneratorClient {
     private final FirstFailureRecorder failure;
     private final BenchmarkTopology topology;
     private final String run = "bench" + Long.toHexString(ThreadLocalRandom.current().nextLong() >>> 24);
-    private final List<Link> links = new ArrayList<>();
+    private final List<ClientSocket> clients = new ArrayList<>();
     private final List<String> sessions = new ArrayList<>();
     private volatile boolean stopping;
 
@@ -74,20 +74,20 @@ final class MqttLoadClient implements LoadGeneratorClient {
     @Override
     public Sender sender(int producer, @Nullable ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
         List<byte[]> topics = IntStream.of(plan.targetsOf(producer)).mapToObj(queue -> string(topic(queue))).toList();
-        Link link = open(run + "p" + producer, true);
+        ClientSocket client = open(run + "p" + producer, true);
         AtomicLong sent = new AtomicLong();
-        link.start((_, packet) -> {
+        client.start((_, packet) -> {
             long last = sent.get();
             long number = last - Math.floorMod(last - packet.getChar(), MAX_PACKET_ID);
             requireNonNull(confirms).ack(number, false, System.nanoTime());
         });
         return (target, body) -> {
             if (confirms == null) {
-                link.write(0x30, topics.get(target), body);
+                client.write(0x30, topics.get(target), body);
             } else {
-                link.write(0x32, topics.get(target), twoBytes((sent.getAndIncrement() % MAX_PACKET_ID) + 1), body);
+                client.write(0x32, topics.get(target), twoBytes((sent.getAndIncrement() % MAX_PACKET_ID) + 1), body);
             }
-            link.out.flush();
+            client.out.flush();
         };
     }
 
@@ -95,7 +95,7 @@ final class MqttLoadClient implements LoadGeneratorClient {
     public void receive(int consumer, Receiver subscriber) throws BenchmarkException {
         int[] queues = plan.queuesOf(consumer, plan.consumers());
         String id = run + "c" + consumer;
-        Link link = open(id, !plan.persistent());
+        ClientSocket client = open(id, !plan.persistent());
         sessions.add(id);
         Map<ByteBuffer, Integer> indexes = new HashMap<>();
         ByteArrayOutputStream filters = new ByteArrayOutputStream();
@@ -105,19 +105,19 @@ final class MqttLoadClient implements LoadGeneratorClient {
             filters.write(plan.ackEvery() == 0 ? 0 : 1);
         }
         try {
-            if (link.call(0x82, twoBytes(1), filters.toByteArray()).get(2) < 0) {
+            if (client.call(0x82, twoBytes(1), filters.toByteArray()).get(2) < 0) {
                 throw new IOException("the subscription was refused");
             }
         } catch (IOException e) {
             throw new BenchmarkException("cannot set up " + id + ": " + FirstFailureRecorder.reason(e), e);
         }
-        link.start((first, packet) -> {
+        client.start((first, packet) -> {
             int topicEnd = 2 + packet.getChar(0);
             boolean acknowledged = (first & 6) != 0;
             var _ = subscriber.onDelivery(requireNonNull(indexes.get(packet.slice(0, topicEnd))),
                     Arrays.copyOfRange(packet.array(), topicEnd + (acknowledged ? 2 : 0), packet.limit()));
             if (acknowledged) {
-                link.write(0x40, twoBytes(packet.getChar(topicEnd)));
+                client.write(0x40, twoBytes(packet.getChar(topicEnd)));
             }
         });
     }
@@ -131,7 +131,7 @@ final class MqttLoadClient implements LoadGeneratorClient {
         return ByteBuffer.allocate(2 + bytes.length).put(twoBytes(bytes.length)).put(bytes).array();
     }
 
-    private Link open(String id, boolean clean) throws BenchmarkException {
+    private ClientSocket open(String id, boolean clean) throws BenchmarkException {
         URI uri = plan.uri();
         String[] login = Objects.requireNonNullElse(uri.getUserInfo(), "guest:guest").split(":", 2);
         String host =
@@ -139,14 +139,14 @@ final class MqttLoadClient implements LoadGeneratorClient {
                         ? ""
                         : uri.getPath().substring(1) + ":";
         try {
-            Link link = new Link(id, plan.openSocket(DEFAULT_PORT));
-            links.add(link);
-            int code = link.call(0x10, string("MQTT"), new byte[] {4, (byte) (clean ? 0xC2 : 0xC0), 0, 0}, string(id),
+            ClientSocket client = new ClientSocket(id, plan.openSocket(DEFAULT_PORT));
+            clients.add(client);
+            int code = client.call(0x10, string("MQTT"), new byte[] {4, (byte) (clean ? 0xC2 : 0xC0), 0, 0}, string(id),
                     string(host + login[0]), string(login.length == 2 ? login[1] : "")).get(1);
             if (code != 0) {
                 throw new IOException("the login was refused with return code " + code);
             }
-            return link;
+            return client;
         } catch (IOException e) {
             throw new BenchmarkException("cannot set up " + id + ": " + FirstFailureRecorder.reason(e), e);
         }
@@ -160,7 +160,7 @@ final class MqttLoadClient implements LoadGeneratorClient {
     @Override
     public void close() {
         stopping = true;
-        links.forEach(link -> failure.close(link.socket));
+        clients.forEach(client -> failure.close(client.socket));
     }
 
     private interface PacketHandler {
@@ -168,14 +168,14 @@ final class MqttLoadClient implements LoadGeneratorClient {
     }
 
     /** One connection. */
-    private final class Link {
+    private final class ClientSocket {
         private final String id;
         private final Socket socket;
         private final OutputStream out;
         private final DataInputStream in;
         private boolean acknowledges;
 
-        Link(String id, Socket socket) throws IOException {
+        ClientSocket(String id, Socket socket) throws IOException {
             this.id = id;
             this.socket = socket;
             this.out = new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES);

@@ -32,7 +32,7 @@ final class StompLoadClient implements LoadGeneratorClient {
     private final FirstFailureRecorder failure;
     private final BenchmarkConnectionFactory connector;
     private final BenchmarkTopology topology;
-    private final List<Link> links = new ArrayList<>();
+    private final List<ClientSocket> clients = new ArrayList<>();
     private com.rabbitmq.client.@Nullable Connection control;
     private volatile boolean stopping;
 
@@ -79,11 +79,11 @@ final class StompLoadClient implements LoadGeneratorClient {
                 .mapToObj(queue -> "SEND\n" + destination(queue, "destination-type") + "persistent:" + plan.persistent()
                         + "\ncontent-length:" + plan.size() + "\n")
                 .toList();
-        Link link = open("producer " + producer, List.of());
-        link.start(frame -> Objects.requireNonNull(confirms).ack(Long.parseLong(frame.header("receipt-id")), false,
+        ClientSocket client = open("producer " + producer, List.of());
+        client.start(frame -> Objects.requireNonNull(confirms).ack(Long.parseLong(frame.header("receipt-id")), false,
                 System.nanoTime()));
         AtomicLong sent = new AtomicLong();
-        return (target, body) -> link.write(
+        return (target, body) -> client.write(
                 confirms == null ? heads.get(target) : heads.get(target) + "receipt:" + sent.incrementAndGet() + "\n",
                 body);
     }
@@ -92,7 +92,7 @@ final class StompLoadClient implements LoadGeneratorClient {
     public void receive(int consumer, Receiver subscriber) throws BenchmarkException {
         int[] queues = plan.queuesOf(consumer, plan.consumers());
         long prefetch = plan.prefetch() == 0 ? Short.MAX_VALUE : plan.prefetch();
-        Link link = open("consumer " + consumer, IntStream.range(0, queues.length)
+        ClientSocket client = open("consumer " + consumer, IntStream.range(0, queues.length)
                 .mapToObj(i -> "SUBSCRIBE\nid:" + i + "\n" + destination(queues[i], "subscription-type") + "ack:"
                         + (plan.ackEvery() == 0 ? "auto" : "client") + "\nprefetch-count:" + prefetch
                         + "\nactivemq.prefetchSize:" + prefetch + "\nconsumer-window-size:"
@@ -100,11 +100,11 @@ final class StompLoadClient implements LoadGeneratorClient {
                 .toList());
         // An acknowledgement covers only its own subscription.
         Map<String, String> latest = new HashMap<>();
-        link.start(frame -> {
+        client.start(frame -> {
             latest.put(frame.header("subscription"), frame.header("ack"));
             if (subscriber.onDelivery(Integer.parseInt(frame.header("subscription")), frame.body())) {
                 for (String id : latest.values()) {
-                    link.write("ACK\nid:" + id + "\n", new byte[0]);
+                    client.write("ACK\nid:" + id + "\n", new byte[0]);
                 }
                 latest.clear();
             }
@@ -112,19 +112,19 @@ final class StompLoadClient implements LoadGeneratorClient {
     }
 
     /** Logs in, and waits for one response to each further frame. */
-    private Link open(String owner, List<String> heads) throws BenchmarkException {
+    private ClientSocket open(String owner, List<String> heads) throws BenchmarkException {
         URI uri = plan.uri();
         String[] login = Objects.requireNonNullElse(uri.getUserInfo(), "guest:guest").split(":", 2);
         String host = uri.getPath() == null || uri.getPath().length() < 2 ? "/" : uri.getPath().substring(1);
         try {
-            Link link = new Link(owner, plan.openSocket(DEFAULT_PORT));
-            links.add(link);
-            link.call("CONNECT\naccept-version:1.2\nhost:" + host + "\nlogin:" + login[0] + "\npasscode:"
+            ClientSocket client = new ClientSocket(owner, plan.openSocket(DEFAULT_PORT));
+            clients.add(client);
+            client.call("CONNECT\naccept-version:1.2\nhost:" + host + "\nlogin:" + login[0] + "\npasscode:"
                     + (login.length == 2 ? login[1] : "") + "\nheart-beat:0,0\n");
             for (String head : heads) {
-                link.call(head);
+                client.call(head);
             }
-            return link;
+            return client;
         } catch (IOException e) {
             throw new BenchmarkException("cannot set up " + owner + ": " + FirstFailureRecorder.reason(e), e);
         }
@@ -139,7 +139,7 @@ final class StompLoadClient implements LoadGeneratorClient {
     @Override
     public void close() {
         stopping = true;
-        links.forEach(link -> failure.close(link.socket));
+        clients.forEach(client -> failure.close(client.socket));
         connector.close();
     }
 
@@ -158,7 +158,7 @@ final class StompLoadClient implements LoadGeneratorClient {
     }
 
     /** One connection. Only one thread at a time writes to it. */
-    private final class Link {
+    private final class ClientSocket {
         private final String owner;
         private final Socket socket;
         private final OutputStream out;
@@ -166,7 +166,7 @@ final class StompLoadClient implements LoadGeneratorClient {
         private int position;
         private int limit;
 
-        Link(String owner, Socket socket) throws IOException {
+        ClientSocket(String owner, Socket socket) throws IOException {
             this.owner = owner;
             this.socket = socket;
             this.out = new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES);

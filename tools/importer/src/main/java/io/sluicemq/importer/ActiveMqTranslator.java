@@ -46,8 +46,8 @@ final class ActiveMqTranslator {
 
     private static final List<SettingMapping> NETWORK_CONNECTOR = List.of(
             SettingMapping.of("prefetchSize", "prefetch-size", SettingMapping::count),
-            SettingMapping.of("messageTTL", "max-hops", ImportedBridge::hops),
-            SettingMapping.of("networkTTL", "max-hops", ImportedBridge::hops),
+            SettingMapping.of("messageTTL", "max-hops", ImportedLink::hops),
+            SettingMapping.of("networkTTL", "max-hops", ImportedLink::hops),
             SettingMapping.of("remoteDispatchType", "remote-dispatch-type", node -> node
                     .oneOf("AUTO", "ALWAYS_SYNC", "ALWAYS_ASYNC").toLowerCase(Locale.ROOT).replace('_', '-')),
             SettingMapping.of("alwaysSyncSend", "remote-dispatch-type", node -> node.flag() ? "always-sync" : "auto"),
@@ -200,8 +200,8 @@ final class ActiveMqTranslator {
 
     private void networkConnector(SourceNode connector) {
         for (List<String> urls : peers(connector.get("uri"))) {
-            ImportedBridge onDemand = link(connector, urls, "");
-            ImportedBridge always = link(connector, urls, "-static");
+            ImportedLink onDemand = link(connector, urls, "");
+            ImportedLink always = link(connector, urls, "-static");
             select(connector, "staticallyIncludedDestinations", always.queues.included, always.topics.included);
             always.options.put("forward", "always");
             if (!connector.flag("staticBridge", false)) {
@@ -252,9 +252,9 @@ final class ActiveMqTranslator {
         return List.of(uri.linkUrl(isTls(source, uri, Set.of()), 61616));
     }
 
-    private static ImportedBridge link(SourceNode connector, List<String> urls, String suffix) {
-        ImportedBridge link =
-                new ImportedBridge(connector, ImportedBridge.BRIDGES, connector.text("name", "network") + suffix);
+    private static ImportedLink link(SourceNode connector, List<String> urls, String suffix) {
+        ImportedLink link =
+                new ImportedLink(connector, ImportedLink.BRIDGES, connector.text("name", "network") + suffix);
         link.urls.addAll(urls);
         link.login(connector, "userName");
         SettingMapping.apply(NETWORK_CONNECTOR, connector, link.options);

@@ -123,7 +123,7 @@ final class ArtemisTranslator {
         });
         settings.translate();
         defaultRoutingType();
-        new ArtemisBridgeTranslator(config, this, settings).translate();
+        new ArtemisLinkTranslator(config, this, settings).translate();
     }
 
     /** Returns the element {@code core} of Artemis 2. HornetQ and WildFly have none, and Artemis 1 also has {@code jms}. */

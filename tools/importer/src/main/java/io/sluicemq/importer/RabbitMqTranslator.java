@@ -31,12 +31,12 @@ final class RabbitMqTranslator {
     private final ImportedConfig config;
     private final List<SourceNode> files;
     private final Map<String, OutputNode> users = new LinkedHashMap<>();
-    private final RabbitMqBridgeTranslator links;
+    private final RabbitMqLinkTranslator links;
 
     RabbitMqTranslator(ImportedConfig config, List<SourceNode> files) {
         this.config = config;
         this.files = files;
-        this.links = new RabbitMqBridgeTranslator(config);
+        this.links = new RabbitMqLinkTranslator(config);
     }
 
     private void each(String list, Consumer<SourceNode> translator) {
@@ -239,7 +239,7 @@ final class RabbitMqTranslator {
                 .put("pattern", pattern).put("apply-to", applyTo).put("priority", priority)
                 .put("definition", definition));
         if (list.equals("policies")) {
-            links.policy(new RabbitMqBridgeTranslator.PolicyScope(host(source), pattern, applyTo, priority, keys));
+            links.policy(new RabbitMqLinkTranslator.PolicyScope(host(source), pattern, applyTo, priority, keys));
         }
     }
 

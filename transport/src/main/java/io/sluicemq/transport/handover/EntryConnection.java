@@ -8,7 +8,7 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.shard.ShardDirectory.Location;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.Protocol;
@@ -118,7 +118,7 @@ final class EntryConnection extends ShardConnection {
         super.closed();
     }
 
-    private ProtocolEngine relay(RelayHeader header, String shard, BridgeUrl url, TransportConnection target) {
+    private ProtocolEngine relay(RelayHeader header, String shard, LinkUrl url, TransportConnection target) {
         requireNonNull(engine).closed();
         socket.authenticated();
         endHandshake();
@@ -185,7 +185,7 @@ final class EntryConnection extends ShardConnection {
                     login.channelMax(), login.frameMax(), socket.preservesFrames());
         }
 
-        private void dial(String shard, List<BridgeUrl> urls) {
+        private void dial(String shard, List<LinkUrl> urls) {
             if (service.network.unavailable(shard) instanceof String reason) {
                 retry("shard " + shard + " is not connected: " + reason);
                 return;
@@ -195,7 +195,7 @@ final class EntryConnection extends ShardConnection {
                 return;
             }
             int index = service.preferredUrls.getOrDefault(shard, 0) % urls.size();
-            BridgeUrl url = urls.get(index);
+            LinkUrl url = urls.get(index);
             RelayHeader header = RelayHeader.of(socket, service.self());
             ByteBuf body = Unpooled.buffer();
             header.write(body);

@@ -7,8 +7,8 @@ import static java.util.Objects.requireNonNull;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.CryptoFunctions;
@@ -43,7 +43,7 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
     private final HandoverService service;
     private final Loop loop;
     private final String shard;
-    private final BridgeUrl url;
+    private final LinkUrl url;
     private final byte[] nonce = CryptoFunctions.randomBytes(HandoverFrames.NONCE_BYTES);
     private ByteBuf request;
     private byte[] expectedProof = {};
@@ -52,7 +52,7 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
     private Loop.Timer timeout = () -> {};
     private boolean ended;
 
-    HandoverAttempt(HandoverService service, Loop loop, String shard, BridgeUrl url, ByteBuf request) {
+    HandoverAttempt(HandoverService service, Loop loop, String shard, LinkUrl url, ByteBuf request) {
         this.service = service;
         this.loop = loop;
         this.shard = shard;
@@ -71,7 +71,7 @@ abstract class HandoverAttempt extends ForwardingEngine implements OutboundConne
     }
 
     /** Tells the target that a client has closed its socket. If this fails, the relay's timeout ends the connection. */
-    static void sendCloseNotice(HandoverService service, Loop loop, String shard, BridgeUrl url, RelayHeader client) {
+    static void sendCloseNotice(HandoverService service, Loop loop, String shard, LinkUrl url, RelayHeader client) {
         ByteBuf notice = Unpooled.buffer();
         client.asCloseNotice().write(notice);
         new HandoverAttempt(service, loop, shard, url, notice) {

@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.Protocol;
@@ -54,7 +54,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     final Authenticator authenticator;
     final OutboundConnector connector;
     final Supplier<String> secret;
-    final Supplier<BridgeTlsConfig> tls;
+    final Supplier<LinkTlsConfig> tls;
 
     /** By shard: the index of the URL to try first, which converges on a cluster's leader. */
     final Map<String, Integer> preferredUrls = new ConcurrentHashMap<>();
@@ -71,7 +71,7 @@ public final class HandoverService implements Protocol, ShardNetwork.Listener {
     /** The caller must register the service as a listener of {@code network}. */
     public HandoverService(List<Loop> loops, ShardDirectory directory, ShardNetwork network,
             Authenticator authenticator, OutboundConnector connector, Supplier<String> secret,
-            Supplier<BridgeTlsConfig> tls) {
+            Supplier<LinkTlsConfig> tls) {
         this.loops = loops;
         this.directory = directory;
         this.network = network;

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.feature.link;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
@@ -46,16 +46,16 @@ final class FullSubscriptions {
     }
 
     private final Map<PublishRateLimit, RateHold> rateHolds = new LinkedHashMap<>(0);
-    private final BridgeSession session;
+    private final LinkSession session;
     private final VirtualHost host;
-    private final BridgeQueueSpec spec;
+    private final LinkQueueSpec spec;
     private final long maxExcessMessages;
     private final Runnable onChanged;
     private final OverdrawnAccounts accounts;
     private final TopologyRescan rescan;
     private final Map<CapacityAccount, Hold> holds = new LinkedHashMap<>();
 
-    FullSubscriptions(BridgeSession session, BridgeQueueSpec spec, int maxInTransit, Runnable onChanged) {
+    FullSubscriptions(LinkSession session, LinkQueueSpec spec, int maxInTransit, Runnable onChanged) {
         this.session = session;
         this.host = session.host();
         this.spec = spec;
@@ -101,7 +101,7 @@ final class FullSubscriptions {
             hold(account);
         }
         // The message may have come through a divert or another exchange.
-        String topic = BridgeQueueSpec.topicName(message.exchange(), message.routingKey());
+        String topic = LinkQueueSpec.topicName(message.exchange(), message.routingKey());
         if (holds.get(account) instanceof Hold hold && hold.topics.match(topic) == null) {
             hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
             onChanged.run();
@@ -118,7 +118,7 @@ final class FullSubscriptions {
             rateHolds.remove(limit);
             onChanged.run();
         });
-        String topic = BridgeQueueSpec.topicName(message.exchange(), message.routingKey());
+        String topic = LinkQueueSpec.topicName(message.exchange(), message.routingKey());
         if (hold.topics.match(topic) == null) {
             hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
             onChanged.run();
@@ -130,7 +130,7 @@ final class FullSubscriptions {
         Hold hold = new Hold(bindingsOf(account), new TopicPatternSet());
         if (hold.bindings.size() < MAX_TOPICS) {
             hold.bindings.stream().filter(this::concernsPeer)
-                    .forEach(each -> hold.topics.add(BridgeQueueSpec.topicName(each.source(), each.routingKey())));
+                    .forEach(each -> hold.topics.add(LinkQueueSpec.topicName(each.source(), each.routingKey())));
         }
         holds.put(account, hold);
         onChanged.run();
@@ -148,8 +148,8 @@ final class FullSubscriptions {
 
     /** The peer learns only of the bindings that could be its interests. */
     private boolean concernsPeer(Binding binding) {
-        boolean linked = BridgeBindings.isTopicExchange(binding.source())
-                ? BridgeBindings.narrow(spec, binding.routingKey()) != null
+        boolean linked = LinkBindings.isTopicExchange(binding.source())
+                ? LinkBindings.narrow(spec, binding.routingKey()) != null
                 : spec.includes(binding.source(), "");
         return linked && InterestWatch.mayKnow(
                 session.principal().permissionsIn(host.name(), ""), binding.source(), binding.routingKey());

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.feature.link;
 
-import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 
-/** Visits the loops in turn to list and release in-doubt messages; see {@code BridgeBroker.inDoubt}. */
+/** Visits the loops in turn to list and release in-doubt messages; see {@code LinkBroker.inDoubt}. */
 public record InDoubtQuery(
         List<LoopContext> contexts,
         Predicate<InDoubtMessages> release,
@@ -27,8 +27,8 @@ public record InDoubtQuery(
         }
         LoopContext context = contexts.get(index);
         here.send(context.loop(), () -> {
-            for (Queue queue : context.queues().all().stream().filter(Queue::hasBridges).toList()) {
-                queue.bridges().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
+            for (Queue queue : context.queues().all().stream().filter(Queue::hasLinks).toList()) {
+                queue.links().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
             }
             visit(context.loop(), index + 1, found);
         });

@@ -4,9 +4,9 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
-import io.sluicemq.api.bridge.BridgeInterest;
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -25,21 +25,21 @@ import org.jspecify.annotations.Nullable;
 
 /** Derives this node's interests from its bindings or reply routes on the home loop, and reports them to a session. */
 @LoopOwned
-final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperations.Resource {
+final class InterestWatch implements LinkOperations.Watch, SessionLinkOperations.Resource {
 
     private record InterestKey(String exchange, String key, boolean durable) {}
 
-    private final SessionBridgeOperations links;
+    private final SessionLinkOperations links;
     private final VirtualHost host;
     private final Loop loop;
-    private final BridgeQueueSpec spec;
-    private final Consumer<List<BridgeInterest>> listener;
+    private final LinkQueueSpec spec;
+    private final Consumer<List<LinkInterest>> listener;
     private final TopologyRescan rescan;
 
     /** Accessed only on the home loop. */
-    private @Nullable Map<InterestKey, BridgeInterest> reported;
+    private @Nullable Map<InterestKey, LinkInterest> reported;
 
-    InterestWatch(SessionBridgeOperations links, BridgeQueueSpec spec, Consumer<List<BridgeInterest>> listener) {
+    InterestWatch(SessionLinkOperations links, LinkQueueSpec spec, Consumer<List<LinkInterest>> listener) {
         this.links = links;
         this.host = links.session().host();
         this.loop = links.session().loop();
@@ -64,11 +64,11 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     }
 
     private int scan() {
-        Map<InterestKey, BridgeInterest> found = new LinkedHashMap<>();
+        Map<InterestKey, LinkInterest> found = new LinkedHashMap<>();
         int examined = spec.isForReplies() ? scanNodes(found) : scanBindings(found);
         if (!found.equals(reported)) {
             reported = found;
-            List<BridgeInterest> interests = List.copyOf(found.values());
+            List<LinkInterest> interests = List.copyOf(found.values());
             host.home().loop().send(loop, () -> {
                 if (links.resources().contains(this)) {
                     listener.accept(interests);
@@ -78,30 +78,30 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
         return examined;
     }
 
-    private int scanNodes(Map<InterestKey, BridgeInterest> found) {
+    private int scanNodes(Map<InterestKey, LinkInterest> found) {
         if (spec.maxHops() == 1) {
             rescan.stop(); // every other node is at least one hop away already
             return 0;
         }
-        List<BridgeInterest> nodes = host.replyRoutes().nodes();
+        List<LinkInterest> nodes = host.replyRoutes().nodes();
         nodes.forEach(node -> add(found, node, node.key()));
         return nodes.size();
     }
 
-    private int scanBindings(Map<InterestKey, BridgeInterest> found) {
+    private int scanBindings(Map<InterestKey, LinkInterest> found) {
         RoutingTable<QueueProxy> table = host.table();
         int examined = table.exchangeCount();
         VirtualHostPermissions granted = links.session().principal().permissionsIn(host.name(), "");
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            if (BridgeBindings.isRelevant(spec, exchange)) {
+            if (LinkBindings.isRelevant(spec, exchange)) {
                 examined += exchange.bindingCount();
                 for (Binding binding : exchange.bindings()) {
-                    String key = BridgeBindings.isTopicExchange(exchange.name())
-                            ? BridgeBindings.narrow(spec, shorten(binding.routingKey()))
+                    String key = LinkBindings.isTopicExchange(exchange.name())
+                            ? LinkBindings.narrow(spec, shorten(binding.routingKey()))
                             : binding.routingKey();
                     if (key != null && mayKnow(granted, exchange.name(), key)
-                            && !BridgeBindings.crossesAsQueue(spec, host.rules(), binding.destination())
-                            && BridgeBindings.toInterest(table, binding) instanceof BridgeInterest interest) {
+                            && !LinkBindings.crossesAsQueue(spec, host.rules(), binding.destination())
+                            && LinkBindings.toInterest(table, binding) instanceof LinkInterest interest) {
                         add(found, interest, key);
                     }
                 }
@@ -122,17 +122,17 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     static boolean mayKnow(VirtualHostPermissions granted, String exchange, String key) {
         return Stream.of(Permission.WRITE, Permission.READ)
                 .anyMatch(permission -> granted.allowsExchange(permission, exchange)
-                        || BridgeBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
+                        || LinkBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
     }
 
     /** Keeps the nearest of equal interests. */
-    private void add(Map<InterestKey, BridgeInterest> found, BridgeInterest interest, String key) {
+    private void add(Map<InterestKey, LinkInterest> found, LinkInterest interest, String key) {
         if (interest.mayReach(requireNonNull(spec.peerNode()), spec.maxHops())) {
             List<String> via = new ArrayList<>(interest.via());
             via.add(host.nodeId());
             found.merge(
                     new InterestKey(interest.exchange(), key, interest.durable()),
-                    new BridgeInterest(interest.exchange(), key, interest.durable(), via),
+                    new LinkInterest(interest.exchange(), key, interest.durable(), via),
                     (one, other) -> one.via().size() <= other.via().size() ? one : other);
         }
     }

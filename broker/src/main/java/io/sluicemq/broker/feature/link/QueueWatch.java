@@ -1,8 +1,8 @@
 package io.sluicemq.broker.feature.link;
 
-import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.bridge.QueueDemand;
-import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.link.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.api.topology.RoutingType;
@@ -20,17 +20,17 @@ import org.jspecify.annotations.Nullable;
 
 /** Finds matching queues on the topology's loop and relays their demand. Its state is owned by the session's loop. */
 @LoopOwned
-final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperations.Resource, TopologyListener {
+final class QueueWatch implements LinkOperations.Watch, SessionLinkOperations.Resource, TopologyListener {
 
-    private final SessionBridgeOperations links;
+    private final SessionLinkOperations links;
     private final VirtualHost host;
     private final Loop loop;
     private final QueueWatchSpec spec;
-    private final BridgeOperations.QueueListener listener;
+    private final LinkOperations.QueueListener listener;
     private final Map<String, WatchedQueue> queues = new LinkedHashMap<>();
     private boolean closed;
 
-    QueueWatch(SessionBridgeOperations links, QueueWatchSpec spec, BridgeOperations.QueueListener listener) {
+    QueueWatch(SessionLinkOperations links, QueueWatchSpec spec, LinkOperations.QueueListener listener) {
         this.links = links;
         this.host = links.session().host();
         this.loop = links.session().loop();
@@ -83,7 +83,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
         if (!closed) {
             WatchedQueue watched = new WatchedQueue(proxy);
             queues.put(proxy.queue().name(), watched);
-            proxy.run(loop, () -> proxy.queue().bridges().demand().add(watched));
+            proxy.run(loop, () -> proxy.queue().links().demand().add(watched));
         }
     }
 
@@ -93,7 +93,7 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
         links.resources().remove(this);
         loop.send(host.home().loop(), () -> host.topologyListeners().remove(this));
         for (WatchedQueue each : queues.values()) {
-            each.proxy.run(loop, () -> each.proxy.queue().bridges().demand().remove(each));
+            each.proxy.run(loop, () -> each.proxy.queue().links().demand().remove(each));
         }
         queues.clear();
     }

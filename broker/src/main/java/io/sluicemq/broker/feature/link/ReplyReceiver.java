@@ -3,8 +3,8 @@ package io.sluicemq.broker.feature.link;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.InboundStream;
+import io.sluicemq.api.link.InboundSequence;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.CountFormat;
@@ -23,12 +23,12 @@ import org.jspecify.annotations.Nullable;
  * queue overdraw it, and the sender holds back the rest. A reply whose requester is gone is dropped and counted.
  */
 @LoopOwned
-final class ReplyReceiver implements InboundStream {
+final class ReplyReceiver implements InboundSequence {
 
-    private final BridgeSession session;
+    private final LinkSession session;
 
     private final OverdrawnAccounts accounts;
-    /** The {@link BridgeQueueSpec#replyTopic} of each overdrawn account. */
+    /** The {@link LinkQueueSpec#replyTopic} of each overdrawn account. */
     private final Map<CapacityAccount, String> overdrawn = new LinkedHashMap<>();
     /** The number of parked replies, by their topic. */
     private final Map<String, Integer> parked = new LinkedHashMap<>();
@@ -36,7 +36,7 @@ final class ReplyReceiver implements InboundStream {
     private Runnable onChanged = () -> {};
     private long maxExcessMessages;
 
-    ReplyReceiver(BridgeSession session, String link) {
+    ReplyReceiver(LinkSession session, String link) {
         this.session = session;
         this.accounts = new OverdrawnAccounts(session.loop(), "link " + link, account -> {
             overdrawn.remove(account);
@@ -51,8 +51,8 @@ final class ReplyReceiver implements InboundStream {
         // Otherwise each reconnection would add its replies in transit to the excess.
         session.host().table().queues().stream().map(each -> each.queue().account())
                 .filter(account -> account.isExceeded() && account.limits().policy() == AddressFullPolicy.BLOCK
-                        && BridgeQueueSpec.replyAddressOf("", account.name()) != null)
-                .forEach(account -> hold(account, BridgeQueueSpec.replyTopic(account.name())));
+                        && LinkQueueSpec.replyAddressOf("", account.name()) != null)
+                .forEach(account -> hold(account, LinkQueueSpec.replyTopic(account.name())));
     }
 
     private void hold(CapacityAccount account, String topic) {
@@ -85,7 +85,7 @@ final class ReplyReceiver implements InboundStream {
             countDrop();
             return;
         }
-        Reply reply = new Reply(BridgeQueueSpec.replyTopic(message), message.sizeBytes());
+        Reply reply = new Reply(LinkQueueSpec.replyTopic(message), message.sizeBytes());
         long parkedBefore = producer.parkedMessages();
         if (session.producers().publish(message, reply, producer).queueCount() == 0) {
             countDrop();

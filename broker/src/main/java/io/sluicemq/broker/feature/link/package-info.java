@@ -1,4 +1,4 @@
-/** A session's side of links to other brokers: watches, link consumers and inbound streams. */
+/** A session's side of links to other brokers: watches, link consumers and inbound transfer sequences. */
 @NullMarked
 package io.sluicemq.broker.feature.link;
 

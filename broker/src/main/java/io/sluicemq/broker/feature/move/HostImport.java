@@ -276,7 +276,7 @@ public final class HostImport implements VirtualHostStore.Import {
             state.retainLive((position, portion) -> {
                 journal.retain(position, portion, 1);
                 if (bodiesByPosition.get(position) instanceof ChunkSequence body) {
-                    journal.chunks().link(position, body, 1);
+                    journal.chunks().addReference(position, body, 1);
                 }
             });
             // Compaction may have scanned the segments before any queue knew their records.

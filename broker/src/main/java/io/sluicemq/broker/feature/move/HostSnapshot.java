@@ -256,7 +256,7 @@ final class HostSnapshot {
         private void countRecord(long position, int portion) {
             messages++;
             bytes += portion;
-            if (storage.journal().chunks().linkedTo(position) instanceof ChunkSequence body
+            if (storage.journal().chunks().referencedBy(position) instanceof ChunkSequence body
                     && largeBodies.put(body.id(), body) == null) {
                 bytes += body.length();
             }

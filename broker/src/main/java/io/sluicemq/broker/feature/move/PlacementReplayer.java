@@ -3,9 +3,9 @@ package io.sluicemq.broker.feature.move;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
+import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecordReplayer;
@@ -54,5 +54,5 @@ public final class PlacementReplayer implements RecordReplayer {
     }
 
     @Override
-    public void onSequence(StreamSequence sequence) {}
+    public void onSequence(TransferSource sequence) {}
 }

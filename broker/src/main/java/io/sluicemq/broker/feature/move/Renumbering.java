@@ -2,7 +2,7 @@ package io.sluicemq.broker.feature.move;
 
 import static io.sluicemq.broker.checkpoint.CheckpointChunks.chunk;
 
-import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -41,7 +41,7 @@ final class Renumbering {
         byte type = chunk.get();
         switch (type) {
             case CheckpointChunkType.DUPLICATE_IDS -> out.accept(chunk.rewind());
-            case CheckpointChunkType.LINK -> out.accept(chunk(type, link(BridgeRecord.decode(chunk)).encode()));
+            case CheckpointChunkType.LINK -> out.accept(chunk(type, link(LinkRecord.decode(chunk)).encode()));
             case CheckpointChunkType.XA -> out.accept(chunk(type, xa(XaRecord.decode(chunk)).encode()));
             case CheckpointChunkType.SESSION -> out.accept(chunk(type, session(SessionRecord.decode(chunk)).encode()));
             case CheckpointChunkType.TOPOLOGY -> {
@@ -74,17 +74,17 @@ final class Renumbering {
         };
     }
 
-    private BridgeRecord link(BridgeRecord record) throws MalformedRecordException {
+    private LinkRecord link(LinkRecord record) throws MalformedRecordException {
         return switch (record) {
-            case BridgeRecord.Mark mark ->
-                new BridgeRecord.Mark(id(mark.streamId()), mark.highWaterMark(), mark.host(), mark.stream(),
+            case LinkRecord.Mark mark ->
+                new LinkRecord.Mark(id(mark.sequenceId()), mark.highWaterMark(), mark.host(), mark.sequence(),
                         mark.user());
-            case BridgeRecord.Transfers sent -> new BridgeRecord.Transfers(
+            case LinkRecord.Transfers sent -> new LinkRecord.Transfers(
                     id(sent.queueId()), sent.lastNumber(), sent.link(), sent.peerNode(), sent.changes().stream()
-                            .map(each -> new BridgeRecord.NumberedPosition(each.number(),
+                            .map(each -> new LinkRecord.NumberedPosition(each.number(),
                                     positions.find(each.position())))
                             .toList());
-            case BridgeRecord.MarkForgotten _ -> throw unexpected(record);
+            case LinkRecord.MarkForgotten _ -> throw unexpected(record);
         };
     }
 

@@ -22,10 +22,10 @@ import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.host.TopologyWriter;
 import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.journal.SessionRecord;
-import io.sluicemq.broker.journal.StreamCompletion;
-import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
+import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.session.Authorizer;
@@ -323,7 +323,7 @@ final class ServerResumableSession implements ResumableSession {
     }
 
     /** Stores the ID of one publish. */
-    private final class Receipt extends StreamCompletion {
+    private final class Receipt extends ExactlyOnceCompletion {
         private final int id;
         private final @Nullable LengthReservation reserved;
         private final Completion completion;
@@ -338,9 +338,9 @@ final class ServerResumableSession implements ResumableSession {
         }
 
         @Override
-        public @Nullable StreamSequence sequence() {
+        public @Nullable TransferSource sequence() {
             inRecord = state.durable() && id != NO_ID;
-            return inRecord ? new StreamSequence(state.id(), id) : null;
+            return inRecord ? new TransferSource(state.id(), id) : null;
         }
 
         @Override

@@ -3,7 +3,7 @@ package io.sluicemq.broker.feature.mqttsession;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.SessionRecord;
-import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecordReplayer;
@@ -47,8 +47,8 @@ public final class SessionReplayer implements RecordReplayer {
     }
 
     @Override
-    public void onSequence(StreamSequence sequence) {
-        valuesOf(sequence.streamId()).put(SessionRecord.received(sequence.number()), 0L);
+    public void onSequence(TransferSource sequence) {
+        valuesOf(sequence.sourceId()).put(SessionRecord.received(sequence.number()), 0L);
     }
 
     private Map<String, Long> valuesOf(long sessionId) {

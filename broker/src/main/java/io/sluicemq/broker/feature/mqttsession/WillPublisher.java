@@ -13,7 +13,7 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.host.VirtualHost;
-import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.vavr.collection.TreeMap;
@@ -59,7 +59,7 @@ final class WillPublisher extends Producer implements ServerSession.AdminListene
     }
 
     private void publish(Message will, LengthReservation reservation) {
-        Completion completion = new StreamCompletion(session.loop()) {
+        Completion completion = new ExactlyOnceCompletion(session.loop()) {
             @Override
             public boolean mayBeRejected() {
                 return will.scope() != AddressScope.RETAINED;

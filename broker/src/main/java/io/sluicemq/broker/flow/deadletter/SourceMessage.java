@@ -5,7 +5,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RejectionDetails;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.queue.Queue;
 import org.jspecify.annotations.Nullable;
 
@@ -23,10 +23,10 @@ record SourceMessage(
 
     /** Returns what makes the record of its copy remove it from its queue atomically; null if it has no record. */
     @Nullable
-    StreamSequence removal() {
+    TransferSource removal() {
         return position == BrokerJournal.NONE
                 ? null
-                : new StreamSequence(queue.id(), queue.persistence().deadLetterPosition(position));
+                : new TransferSource(queue.id(), queue.persistence().deadLetterPosition(position));
     }
 
     SourceMessage uncharged() {

@@ -13,8 +13,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
+import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -103,7 +103,7 @@ public final class DuplicateDetector {
     }
 
     /** Holds the claim until the message is durable and enqueued. */
-    public final class FirstPublish extends StreamCompletion {
+    public final class FirstPublish extends ExactlyOnceCompletion {
         private final DuplicateId id;
         private final DuplicateIdCache cache;
         private final @Nullable Completion completion;

@@ -5,10 +5,10 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.SteadyClock;
-import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
@@ -599,7 +599,7 @@ public class RecoveredMessages {
         return count;
     }
 
-    public void onTransfers(BridgeRecord.Transfers record) {
+    public void onTransfers(LinkRecord.Transfers record) {
         if (transfers == null) {
             transfers = new RecoveredTransfers();
         }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.checkpoint;
 
-import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.LinkRecord;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -17,10 +17,10 @@ public final class RecoveredTransfers {
     private final Set<Long> released = new HashSet<>();
     private long lastNumber;
 
-    void apply(BridgeRecord.Transfers record) {
+    void apply(LinkRecord.Transfers record) {
         lastNumber = Math.max(lastNumber, record.lastNumber());
-        for (BridgeRecord.NumberedPosition change : record.changes()) {
-            if (change.position() == BridgeRecord.NumberedPosition.RELEASED) {
+        for (LinkRecord.NumberedPosition change : record.changes()) {
+            if (change.position() == LinkRecord.NumberedPosition.RELEASED) {
                 released.add(change.number());
             } else {
                 put(change.position(), new InDoubt(record.link(), record.peerNode(), change.number()));

@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
@@ -90,7 +90,7 @@ public interface QueueJournal {
         void onComplete(int messages, @Nullable IOException failure);
     }
 
-    void recordTransfers(BridgeRecord.Transfers transfers);
+    void recordTransfers(LinkRecord.Transfers transfers);
 
     void recordXa(XaRecord record);
 

@@ -31,8 +31,8 @@ public interface IndexBlockStore {
     void read(IndexBlock block, Consumer<BlockContents> onRead, Consumer<IOException> onFailed);
 
     /** Reports that later checkpoints may not refer to a block. It stays on disk while earlier ones are in use. */
-    void onUnlinked(IndexBlock block);
+    void onBlockRemoved(IndexBlock block);
 
-    /** Releases the record of a block that has been unlinked. */
+    /** Releases the record of a block that has been removed. */
     void release(IndexBlock block);
 }

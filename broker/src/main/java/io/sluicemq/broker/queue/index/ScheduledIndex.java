@@ -180,7 +180,7 @@ public final class ScheduledIndex extends StoredIndex {
                 return false;
             }
             part.forEach(inMemory::remove);
-            link(blocks().size(), leaf);
+            insertBlock(blocks().size(), leaf);
         }
         if (excess.size() == max) {
             scheduleStore();

@@ -113,26 +113,26 @@ public abstract class StoredIndex {
 
     /** Appends recovered blocks. */
     public final void restore(List<IndexBlock> recovered) {
-        recovered.forEach(each -> link(blocks.size(), each));
+        recovered.forEach(each -> insertBlock(blocks.size(), each));
     }
 
     /** Removes all blocks. The caller must release them, and the messages in them. */
     public final List<IndexBlock> takeAll() {
         List<IndexBlock> all = references();
         while (!blocks.isEmpty()) {
-            unlink(blocks.size() - 1);
+            removeBlock(blocks.size() - 1);
         }
         releaseLoaded(_ -> true);
         return all;
     }
 
-    final void link(int index, IndexBlock block) {
+    final void insertBlock(int index, IndexBlock block) {
         blocks.add(index, block);
         totals = totals.plus(block.totals(), 1);
         earliest = null;
     }
 
-    private void unlink(int index) {
+    private void removeBlock(int index) {
         totals = totals.plus(blocks.remove(index).totals(), -1);
         earliest = null;
     }
@@ -204,11 +204,11 @@ public abstract class StoredIndex {
         if (index < 0) {
             return; // purged meanwhile
         }
-        unlink(index);
-        store.onUnlinked(block);
+        removeBlock(index);
+        store.onBlockRemoved(block);
         if (block.isDirectory()) {
             for (IndexBlock each : contents.blocks()) {
-                link(index++, each);
+                insertBlock(index++, each);
             }
             hasOpenedDirectory = true;
             store.release(block);
@@ -268,8 +268,8 @@ public abstract class StoredIndex {
             if (directory == null) {
                 return;
             }
-            children.forEach(_ -> unlink(start));
-            link(start, directory);
+            children.forEach(_ -> removeBlock(start));
+            insertBlock(start, directory);
         }
     }
 

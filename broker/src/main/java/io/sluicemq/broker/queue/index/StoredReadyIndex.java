@@ -153,7 +153,7 @@ final class StoredReadyIndex extends StoredIndex {
         for (IndexEntry each : entries) {
             index.remove(each.sequence(), (_, _, _, _, _, _) -> {});
         }
-        link(slotOf(leaf.firstSequence()), leaf);
+        insertBlock(slotOf(leaf.firstSequence()), leaf);
     }
 
     @Override

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.settings.options;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
@@ -209,9 +209,9 @@ public record QueueOptions(
     public static QueueOptions parse(QueueSpec spec, String virtualHost, @Nullable Function<String,
             @Nullable MessageFilter> filters)
             throws InvalidQueueArgumentException {
-        MessageFilter bridgeFilter =
-                BridgeQueueSpec.linkOf(spec) instanceof String link ? new BridgeQueueFilter(link) : null;
-        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET, false, false);
+        MessageFilter linkFilter =
+                LinkQueueSpec.linkOf(spec) instanceof String link ? new LinkQueueFilter(link) : null;
+        return parse(spec, virtualHost, filters, linkFilter, RedeliveryBackoff.UNSET, false, false);
     }
 
     /** @param filter replaces {@code x-filter}, unless it is null */

@@ -37,7 +37,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for addresses, blocked producers, events and settings. */
 public record FlowControlHttpRoutes(
-        BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server, BridgeHttpRoutes links) {
+        BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server, LinkHttpRoutes links) {
 
     private static final ListPaginator<AddressView> LISTING = new ListPaginator<AddressView>(AddressView::address)
             .id(AddressView::virtualHost)

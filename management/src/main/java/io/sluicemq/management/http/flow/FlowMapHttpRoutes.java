@@ -47,7 +47,7 @@ import tools.jackson.databind.node.ObjectNode;
  * first, then the fullest and busiest, and aggregates the rest. The selection may be cached ({@link BrokerSnapshotCache}); the
  * statistics of the selected queues are always current.
  */
-public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, BridgeHttpRoutes links) {
+public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, LinkHttpRoutes links) {
 
     private static final int MAX_QUEUES = BrokerSnapshotCache.MAX_TOP_QUEUES;
     private static final int DEFAULT_QUEUES = 12;

@@ -1,4 +1,4 @@
-/** HTTP routes that explain flow control: addresses, blocked producers, bridges, the flow map and history. */
+/** HTTP routes that explain flow control: addresses, blocked producers, links, the flow map and history. */
 @NullMarked
 package io.sluicemq.management.http.flow;
 

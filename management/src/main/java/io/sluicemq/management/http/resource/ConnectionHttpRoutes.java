@@ -259,7 +259,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("client", each.connection().label())
                 .put("user", each.connection().user());
         ArrayNode links = json.putArray("links");
-        channel.links().forEach(link -> links.addObject()
+        channel.endpoints().forEach(link -> links.addObject()
                 .put("name", link.name())
                 .put("role", link.role())
                 .put("address", link.address())

@@ -3,8 +3,8 @@ package io.sluicemq.management.http.snapshot;
 import io.sluicemq.api.admin.BacklogCause;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.management.http.route.ApiRequest;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,11 +22,11 @@ public record QueueHealth(Map<List<String>, List<String>> links) {
     /** Reads the links of the caller's virtual hosts. */
     public static QueueHealth of(ApiRequest call, ServerAdmin server) {
         Map<List<String>, List<String>> links = new HashMap<>();
-        for (BridgeStatus entry : call.await(server.links().status())) {
-            List<String> queues = entry.links().isEmpty() && entry.state() != BridgeState.FLOWING
+        for (LinkStatus entry : call.await(server.links().status())) {
+            List<String> queues = entry.destinations().isEmpty() && entry.state() != LinkState.FLOWING
                     ? List.of("")
-                    : entry.links().stream().filter(link -> link.state().isBlocked())
-                            .map(BridgeStatus.Destination::queue).toList();
+                    : entry.destinations().stream().filter(each -> each.state().isBlocked())
+                            .map(LinkStatus.Destination::queue).toList();
             if (call.canAccess(entry.virtualHost())) {
                 queues.forEach(queue -> links
                         .computeIfAbsent(List.of(entry.virtualHost(), queue), _ -> new ArrayList<>())

@@ -473,7 +473,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
 
     @Override
     public ConnectionDetails.Channel details() {
-        List<ConnectionDetails.Link> consumers = subscriptions.describe();
+        List<ConnectionDetails.Endpoint> consumers = subscriptions.describe();
         return new ConnectionDetails.Channel(
                 channel,
                 consumers.size(),

@@ -150,13 +150,13 @@ final class SubscriptionCommands {
         return subscriptions.isEmpty();
     }
 
-    List<ConnectionDetails.Link> describe() {
-        List<ConnectionDetails.Link> links = new ArrayList<>();
-        subscriptions.forEach((destination, subscription) -> links.add(new ConnectionDetails.Link(
+    List<ConnectionDetails.Endpoint> describe() {
+        List<ConnectionDetails.Endpoint> endpoints = new ArrayList<>();
+        subscriptions.forEach((destination, subscription) -> endpoints.add(new ConnectionDetails.Endpoint(
                 destination,
                 "consumer",
                 subscription.queue(),
                 Math.min(subscription.messageCredit(), Integer.MAX_VALUE))));
-        return links;
+        return endpoints;
     }
 }

@@ -125,8 +125,8 @@ class Amqp010SessionIT {
         long flush = consumer.send(StructType.MESSAGE_FLUSH.builder().set("destination", "q"));
         assertThat(consumer.isComplete(flush)).isTrue();
         assertThat(producer.depth("q")).isEqualTo(1);
-        assertThat(consumer.details().channels().getFirst().links())
-                .containsExactly(new ConnectionDetails.Link("q", "consumer", "q", 0));
+        assertThat(consumer.details().channels().getFirst().endpoints())
+                .containsExactly(new ConnectionDetails.Endpoint("q", "consumer", "q", 0));
     }
 
     @Test

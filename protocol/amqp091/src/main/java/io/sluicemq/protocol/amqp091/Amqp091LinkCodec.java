@@ -2,9 +2,9 @@ package io.sluicemq.protocol.amqp091;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.bridge.Amqp091LinkClient;
-import io.sluicemq.api.bridge.Amqp091LinkClient.Content;
-import io.sluicemq.api.bridge.BridgeDelivery;
+import io.sluicemq.api.link.Amqp091LinkClient;
+import io.sluicemq.api.link.Amqp091LinkClient.Content;
+import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
@@ -34,7 +34,7 @@ public final class Amqp091LinkCodec implements Amqp091LinkClient.Codec {
     }
 
     @Override
-    public Content encode(BridgeDelivery delivery, Message message, String exchange, String routingKey) {
+    public Content encode(LinkDelivery delivery, Message message, String exchange, String routingKey) {
         byte[] header;
         byte[] body = {};
         if (message.format() == format()) {

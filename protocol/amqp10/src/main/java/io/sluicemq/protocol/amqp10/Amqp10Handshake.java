@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
@@ -91,14 +91,14 @@ final class Amqp10Handshake implements ConnectionHandshake {
     private final LoginSequence login;
     private final Amqp10Options options;
     private final PeerConnection.Acceptor acceptor;
-    private final Supplier<List<BridgeUrl>> failoverServers;
+    private final Supplier<List<LinkUrl>> failoverServers;
     private Step step = Step.HEADER;
     private boolean headerSent;
     private boolean openSent;
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers) {
+            PeerConnection.Acceptor acceptor, Supplier<List<LinkUrl>> failoverServers) {
         this.failoverServers = failoverServers;
         this.acceptor = acceptor;
         this.connection = connection;
@@ -357,9 +357,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
         // The list replaces the client's own and is sent only once, so it includes the shards that are down.
         List<HostPort> shards =
                 transport.handover() instanceof ConnectionHandover handover ? handover.clientAddresses() : List.of();
-        List<BridgeUrl> servers = Stream.concat(
+        List<LinkUrl> servers = Stream.concat(
                 failoverServers.get().stream(),
-                shards.stream().map(each -> new BridgeUrl(transport.entryPoint().tls(), each.host(), each.port())))
+                shards.stream().map(each -> new LinkUrl(transport.entryPoint().tls(), each.host(), each.port())))
                 .distinct()
                 .limit(remote.getMaxFrameSize() / SERVER_BYTES)
                 .toList();

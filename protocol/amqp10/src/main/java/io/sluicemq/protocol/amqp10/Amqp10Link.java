@@ -73,8 +73,8 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
         return session.connection();
     }
 
-    final ConnectionDetails.Link details() {
-        return new ConnectionDetails.Link(name(), roleName(), address(), remainingCredit());
+    final ConnectionDetails.Endpoint details() {
+        return new ConnectionDetails.Endpoint(name(), roleName(), address(), remainingCredit());
     }
 
     /** Returns the peer's role, as shown in the admin API. */

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
@@ -30,7 +30,7 @@ public final class Amqp10Protocol implements Protocol {
     private final ConnectionLimits limits;
     private final LinkNameRegistry links;
     private final PeerConnection.Acceptor acceptor;
-    private Supplier<List<BridgeUrl>> failoverServers = List::of;
+    private Supplier<List<LinkUrl>> failoverServers = List::of;
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
     private final LogRateLimiter handshakeLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
@@ -57,7 +57,7 @@ public final class Amqp10Protocol implements Protocol {
     }
 
     /** Advertises the nodes of a cluster in {@code failover-server-list}. Call before accepting connections. */
-    public void setFailoverServers(Supplier<List<BridgeUrl>> servers) {
+    public void setFailoverServers(Supplier<List<LinkUrl>> servers) {
         failoverServers = servers;
     }
 

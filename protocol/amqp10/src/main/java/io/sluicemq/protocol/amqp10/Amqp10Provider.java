@@ -14,9 +14,9 @@ import java.util.function.Supplier;
 /**
  * Registers AMQP 1.0. The link engine owns the protocol, because clients and linked brokers share it.
  *
- * @param bridgeEngine returns the engine once the broker exists
+ * @param linkEngine returns the engine once the broker exists
  */
-public record Amqp10Provider(Supplier<Protocol> bridgeEngine) implements ProtocolProvider {
+public record Amqp10Provider(Supplier<Protocol> linkEngine) implements ProtocolProvider {
 
     private static final String CONTAINER_ID = "sluicemq";
     private static final int HANDLE_MAX = 1023;
@@ -29,10 +29,10 @@ public record Amqp10Provider(Supplier<Protocol> bridgeEngine) implements Protoco
 
     @Override
     public Protocol create(ProtocolContext context) {
-        return bridgeEngine.get();
+        return linkEngine.get();
     }
 
-    /** Returns the options of the protocol, which bridges share. */
+    /** Returns the options of the protocol, which links share. */
     public static Amqp10Options options(ProtocolSettings settings) {
         TerminusOptions termini = new TerminusOptions(
                 settings.autoCreateQueues(), settings.selectors(), () -> UUID.randomUUID().toString());

@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.transport.Protocol;
@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
 public final class Amqp10Redirect implements Protocol {
 
     private final Amqp10Protocol handshake;
-    private final Supplier<Optional<BridgeUrl>> leader;
+    private final Supplier<Optional<LinkUrl>> leader;
 
     public Amqp10Redirect(
-            Loop home, Authenticator authenticator, Amqp10Options options, Supplier<Optional<BridgeUrl>> leader) {
+            Loop home, Authenticator authenticator, Amqp10Options options, Supplier<Optional<LinkUrl>> leader) {
         this.leader = leader;
         this.handshake =
                 new Amqp10Protocol(new UnavailableBroker(home), authenticator, options, (open, user, transport) -> {
@@ -40,14 +40,14 @@ public final class Amqp10Redirect implements Protocol {
     }
 
     private Amqp10Exception redirect(Open open) {
-        Optional<BridgeUrl> target = leader.get();
+        Optional<LinkUrl> target = leader.get();
         if (target.isEmpty()) {
             return Amqp10Exception.connection(ConnectionError.CONNECTION_FORCED, "the cluster has no leader");
         }
         return to(target.get(), open.getHostname(), "the cluster leader is " + target.get());
     }
 
-    private static Amqp10Exception to(BridgeUrl target, @Nullable String hostname, String reason) {
+    private static Amqp10Exception to(LinkUrl target, @Nullable String hostname, String reason) {
         Map<Symbol, Object> info = describe(target);
         if (hostname != null) {
             info.put(Symbol.valueOf("hostname"), hostname); // selects the virtual host
@@ -56,7 +56,7 @@ public final class Amqp10Redirect implements Protocol {
     }
 
     /** The fields that identify a server, in a redirect and in {@code failover-server-list}. */
-    static Map<Symbol, Object> describe(BridgeUrl server) {
+    static Map<Symbol, Object> describe(LinkUrl server) {
         Map<Symbol, Object> fields = new LinkedHashMap<>();
         fields.put(Symbol.valueOf("network-host"), server.host());
         fields.put(Symbol.valueOf("port"), server.port());

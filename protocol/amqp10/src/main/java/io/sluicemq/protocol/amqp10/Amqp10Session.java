@@ -141,7 +141,7 @@ final class Amqp10Session implements ProtocolChannel {
 
     @Override
     public ConnectionDetails.Channel details() {
-        List<ConnectionDetails.Link> all = new ArrayList<>();
+        List<ConnectionDetails.Endpoint> all = new ArrayList<>();
         List<ConnectionDetails.Target> targets = new ArrayList<>();
         int consumers = 0;
         int parkedMessages = 0;

@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.WaitReason;

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.link.SaslClientExchange;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;

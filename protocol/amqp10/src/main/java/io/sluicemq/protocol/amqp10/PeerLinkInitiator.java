@@ -2,8 +2,8 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import io.sluicemq.protocol.amqp10.peer.PeerAttachment;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
-import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
 import java.util.ArrayDeque;
@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 final class PeerLinkInitiator implements PeerConnection {
 
     /** An attach that the peer has not responded to. {@code session} is null until it is sent. */
-    record Request(Attach attach, PeerLink.Handler handler, @Nullable Amqp10Session session) {}
+    record Request(Attach attach, PeerAttachment.Handler handler, @Nullable Amqp10Session session) {}
 
     private static final int NONE = -1;
 
@@ -57,7 +57,7 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     @Override
-    public void attach(Attach request, PeerLink.Handler link) {
+    public void attach(Attach request, PeerAttachment.Handler link) {
         if (connection.running()) {
             unsent.add(new Request(request, link, null));
             sendRequests();
@@ -143,7 +143,7 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     Amqp10Link newLink(Amqp10Session session, Attach attach, int handle, @Nullable Request request) {
-        PeerLink.Handler known = request == null ? null : request.handler();
+        PeerAttachment.Handler known = request == null ? null : request.handler();
         Amqp10Link link = attach.getRole() == Role.SENDER
                 ? new PeerProducerLink(session, attach, handle, (PeerReceiver.Handler) known)
                 : new PeerConsumerLink(session, attach, handle, (PeerSender.Handler) known);
@@ -155,7 +155,7 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     /** Returns the handler for a link that the peer initiates, or refuses the link and returns null. */
-    PeerLink.@Nullable Handler accept(Amqp10Link link, Attach request) {
+    PeerAttachment.@Nullable Handler accept(Amqp10Link link, Attach request) {
         try {
             return handler.onAttach(request);
         } catch (Amqp10Exception e) {

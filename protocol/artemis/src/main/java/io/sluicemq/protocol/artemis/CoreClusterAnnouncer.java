@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.artemis;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
@@ -58,7 +58,7 @@ final class CoreClusterAnnouncer {
         Node backup = backupOf(own, nodes);
         if (handover != null && handover.isRelayed()) {
             backup = handover.clientAddresses().stream()
-                    .map(address -> new BridgeUrl(entryPoint.tls(), address.host(), address.port()))
+                    .map(address -> new LinkUrl(entryPoint.tls(), address.host(), address.port()))
                     .map(url -> new Node(url.toString(), url, true))
                     .findFirst()
                     .orElse(null);

@@ -1,6 +1,6 @@
 package io.sluicemq.protocol.artemis;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import java.util.List;
 
 /** The cluster nodes to which Core clients can fail over. Thread-safe. */
@@ -8,7 +8,7 @@ public interface CoreClusterView {
     CoreClusterView SINGLE_BROKER = new CoreClusterView() {};
 
     /** @param configured whether an operator has stated that clients reach the node at this address */
-    record Node(String name, BridgeUrl url, boolean configured) {}
+    record Node(String name, LinkUrl url, boolean configured) {}
 
     /** The name of this node; empty for a single broker. */
     default String localNode() {

@@ -111,8 +111,8 @@ final class ConsumerSource extends CreditedConsumer {
         }
     }
 
-    ConnectionDetails.Link details() {
-        return new ConnectionDetails.Link(consumer.name(), "consumer", source.queue(), messageCredit());
+    ConnectionDetails.Endpoint details() {
+        return new ConnectionDetails.Endpoint(consumer.name(), "consumer", source.queue(), messageCredit());
     }
 
     // ---- credit

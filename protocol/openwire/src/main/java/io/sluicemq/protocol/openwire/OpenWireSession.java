@@ -117,11 +117,11 @@ final class OpenWireSession implements ProtocolChannel {
 
     @Override
     public ConnectionDetails.Channel details() {
-        List<ConnectionDetails.Link> links = new ArrayList<>();
-        consumers.values().forEach(consumer -> consumer.sources().forEach(source -> links.add(source.details())));
+        List<ConnectionDetails.Endpoint> endpoints = new ArrayList<>();
+        consumers.values().forEach(consumer -> consumer.sources().forEach(source -> endpoints.add(source.details())));
         return new ConnectionDetails.Channel(
                 (int) number,
-                links.size(),
+                endpoints.size(),
                 consumers.values().stream().mapToLong(OpenWireConsumer::unackedCount).sum(),
                 0,
                 0,
@@ -134,7 +134,7 @@ final class OpenWireSession implements ProtocolChannel {
                         .filter(reason -> !reason.isEmpty())
                         .findFirst()
                         .orElse(""),
-                links,
+                endpoints,
                 producers.values().stream().flatMap(producer -> producer.targets().stream()).toList());
     }
 

@@ -138,8 +138,8 @@ final class StompConsumer extends CreditedConsumer {
         this.destinationText = destination.toString();
     }
 
-    ConnectionDetails.Link details() {
-        return new ConnectionDetails.Link(Objects.requireNonNullElse(options.id(), destinationText), "consumer",
+    ConnectionDetails.Endpoint details() {
+        return new ConnectionDetails.Endpoint(Objects.requireNonNullElse(options.id(), destinationText), "consumer",
                 source.queue(), Math.min(messageCredit(), Integer.MAX_VALUE));
     }
 

@@ -97,10 +97,10 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
 
     @Override
     public ConnectionDetails.Channel details() {
-        List<ConnectionDetails.Link> links = subscriptions.details();
-        return new ConnectionDetails.Channel(0, links.size(), subscriptions.unacknowledged(), 0, 0, false,
+        List<ConnectionDetails.Endpoint> endpoints = subscriptions.details();
+        return new ConnectionDetails.Channel(0, endpoints.size(), subscriptions.unacknowledged(), 0, 0, false,
                 !transactions.isEmpty(), producer.parkedMessages(), producer.parkedBytes(),
-                ConnectionReport.blockedOn(producer), links, producer.targets());
+                ConnectionReport.blockedOn(producer), endpoints, producer.targets());
     }
 
     boolean hasTransactions() {

@@ -65,7 +65,7 @@ final class StompSubscriptions {
         return subscriptions.values().stream().flatMap(List::stream);
     }
 
-    List<ConnectionDetails.Link> details() {
+    List<ConnectionDetails.Endpoint> details() {
         return consumers().map(StompConsumer::details).toList();
     }
 

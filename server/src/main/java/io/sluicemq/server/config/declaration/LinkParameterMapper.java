@@ -4,14 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.LinkParameter;
-import io.sluicemq.api.bridge.BridgeConfig;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgePeerConfig.Timeouts;
-import io.sluicemq.api.bridge.BridgePolicy;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
-import io.sluicemq.api.bridge.FederatedResources;
-import io.sluicemq.api.bridge.ShovelOptions;
+import io.sluicemq.api.link.FederatedResources;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkPeerConfig.Timeouts;
+import io.sluicemq.api.link.LinkPolicy;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
+import io.sluicemq.api.link.ShovelOptions;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -50,7 +50,7 @@ public final class LinkParameterMapper {
     private static final Set<String> UNSET = Set.of("null", "", "false", "{}", "[]");
 
     /** @param url null for this broker */
-    private record Endpoint(@Nullable BridgeUrl url, String user, String password, String virtualHost,
+    private record Endpoint(@Nullable LinkUrl url, String user, String password, String virtualHost,
             Timeouts timeouts) {}
 
     /**
@@ -115,12 +115,12 @@ public final class LinkParameterMapper {
     }
 
     /** @throws IllegalArgumentException with the parameter's name and its first error, and without any password */
-    public static List<BridgeConfig> map(LinkParameter parameter, VirtualHostPolicies policies) {
+    public static List<LinkConfig> map(LinkParameter parameter, VirtualHostPolicies policies) {
         try {
             LinkParameterMapper mapper = new LinkParameterMapper(parameter);
             DeclarationConfigKeys.POLICY_NAME.parseArgument(parameter.name());
             mapper.accept("ack-mode", "on-confirm", "on-publish", "no-ack"); // confirms satisfy all three
-            List<BridgeConfig> links = parameter.component().equals(LinkParameter.SHOVEL)
+            List<LinkConfig> links = parameter.component().equals(LinkParameter.SHOVEL)
                     ? mapper.shovel()
                     : List.of(mapper.upstream(policies));
             require(mapper.unread.isEmpty(), "these keys are not supported here: " + mapper.unread.keySet());
@@ -131,7 +131,7 @@ public final class LinkParameterMapper {
     }
 
     /** A link has a local queue at one end. A shovel that names no such queue gets its own. */
-    private List<BridgeConfig> shovel() {
+    private List<LinkConfig> shovel() {
         List.of("src-protocol", "dest-protocol").forEach(key -> accept(key, "amqp091"));
         List.of("src-delete-after", "delete-after").forEach(key -> accept(key, "never"));
         ShovelEnd from = end("src");
@@ -156,14 +156,14 @@ public final class LinkParameterMapper {
                 link(host, true, from, prefetch, new ShovelOptions(own, true, null, classic, from.arguments)));
     }
 
-    private BridgeConfig link(String host, boolean pulls, ShovelEnd other, int prefetch, ShovelOptions options) {
+    private LinkConfig link(String host, boolean pulls, ShovelEnd other, int prefetch, ShovelOptions options) {
         String queue = options.queue();
         require(!WildcardPattern.hasWildcardCharacter(queue) && WildcardPattern.validate(queue).isEmpty(),
                 "expected a local queue whose name has no wildcard and no empty word");
-        var policy = new BridgePolicy(pulls ? BridgePolicy.Mode.FEDERATION : BridgePolicy.Mode.BRIDGE_ALWAYS,
-                List.of(queue), List.of(), List.of(), BridgePolicy.DispatchType.ALWAYS_SYNC,
+        var policy = new LinkPolicy(pulls ? LinkPolicy.Mode.FEDERATION : LinkPolicy.Mode.BRIDGE_ALWAYS,
+                List.of(queue), List.of(), List.of(), LinkPolicy.DispatchType.ALWAYS_SYNC,
                 pulls && !options.ownsQueue() ? SHOVEL_WINDOW_BYTES : 0, prefetch, false, MAX_HOPS);
-        return new BridgeConfig(name() + (pulls && options.ownsQueue() ? LinkParameter.SOURCE_SUFFIX : ""), host,
+        return new LinkConfig(name() + (pulls && options.ownsQueue() ? LinkParameter.SOURCE_SUFFIX : ""), host,
                 peer(other.brokers, other.address()), policy, null, options, null);
     }
 
@@ -183,7 +183,7 @@ public final class LinkParameterMapper {
         return new ShovelEnd(brokers, queue, "", "", predeclared ? null : arguments);
     }
 
-    private BridgeConfig upstream(VirtualHostPolicies policies) {
+    private LinkConfig upstream(VirtualHostPolicies policies) {
         String queue = shortText("queue");
         List<Endpoint> brokers = endpoints("uri");
         require(brokers.getFirst().url != null,
@@ -195,11 +195,11 @@ public final class LinkParameterMapper {
                 arguments.put("x-" + key, millis);
             }
         }
-        var policy = new BridgePolicy(BridgePolicy.Mode.FEDERATION, List.of("#"), List.of(), List.of(),
-                BridgePolicy.DispatchType.ALWAYS_SYNC, 0, number("prefetch-count", 1000, MAX_PREFETCH), false,
+        var policy = new LinkPolicy(LinkPolicy.Mode.FEDERATION, List.of("#"), List.of(), List.of(),
+                LinkPolicy.DispatchType.ALWAYS_SYNC, 0, number("prefetch-count", 1000, MAX_PREFETCH), false,
                 number("max-hops", 1, MAX_HOPS));
         boolean trustsUserId = flag("trust-user-id");
-        return new BridgeConfig(name(), parameter.virtualHost(),
+        return new LinkConfig(name(), parameter.virtualHost(),
                 peer(brokers, queue.isEmpty() ? null : "/queues/" + PercentEncoding.encode(queue)), policy,
                 null, null,
                 new PolicySelection(policies, parameter.name(), Map.copyOf(arguments), shortText("exchange"),
@@ -213,10 +213,10 @@ public final class LinkParameterMapper {
         return name;
     }
 
-    private BridgePeerConfig peer(List<Endpoint> all, @Nullable String address) {
+    private LinkPeerConfig peer(List<Endpoint> all, @Nullable String address) {
         Endpoint first = all.getFirst();
-        return new BridgePeerConfig(all.stream().flatMap(each -> Stream.ofNullable(each.url)).toList(), first.user,
-                first.password, BridgeTlsConfig.DEFAULT, first.virtualHost, address, reconnectDelay, true,
+        return new LinkPeerConfig(all.stream().flatMap(each -> Stream.ofNullable(each.url)).toList(), first.user,
+                first.password, LinkTlsConfig.DEFAULT, first.virtualHost, address, reconnectDelay, true,
                 first.timeouts);
     }
 
@@ -239,7 +239,7 @@ public final class LinkParameterMapper {
         require(uri.matches(), problem);
         require(!LinkParameter.HIDDEN_PASSWORD.equals(uri.group(3)),
                 "invalid " + key + ": replace " + LinkParameter.HIDDEN_PASSWORD + " with the password");
-        BridgeUrl url = BridgeUrl.parse(uri.group(1) + uri.group(4)).orElse(null);
+        LinkUrl url = LinkUrl.parse(uri.group(1) + uri.group(4)).orElse(null);
         require(url != null || uri.group(4).isEmpty(), problem);
         int heartbeat = Timeouts.DEFAULT.heartbeatSeconds();
         int connect = Timeouts.DEFAULT.connectMillis();

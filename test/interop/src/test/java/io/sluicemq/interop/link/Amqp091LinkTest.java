@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import io.sluicemq.testkit.TcpProxy;
 import io.sluicemq.testkit.TestCertificates;
 import java.util.Arrays;
@@ -58,7 +58,7 @@ class Amqp091LinkTest extends LinkedBrokers {
 
         Subscriber stalled = node.consume("q", 5, false);
         stalled.awaitInOrder(5);
-        node.awaitLink("q", BridgeState.NO_CAPACITY);
+        node.awaitLink("q", LinkState.NO_CAPACITY);
         assertThat(node.status().received()).isLessThan(100);
 
         proxy.resetAfter(5000);
@@ -73,7 +73,7 @@ class Amqp091LinkTest extends LinkedBrokers {
         Node old = start("old", "");
         Node node = start("new", link("federations", old.port(), "topics: [amq.direct]")).declare("q");
         node.channel.queueBind("q", "amq.direct", "wanted");
-        eventually(() -> assertThat(node.status().links()).anyMatch(link -> link.credit() > 0));
+        eventually(() -> assertThat(node.status().destinations()).anyMatch(link -> link.credit() > 0));
 
         old.channel.basicPublish("amq.direct", "other", null, Node.body(1));
         old.channel.basicPublish("amq.direct", "wanted", null, Node.body(0));
@@ -94,8 +94,8 @@ class Amqp091LinkTest extends LinkedBrokers {
             node.channel.basicPublish("amq.direct", "bound", null, Node.body(i));
         }
         old.consume("direct", 10, true).awaitInOrder(10);
-        eventually(() -> assertThat(node.status().links()).hasSize(2)
-                .allMatch(link -> link.state() == BridgeState.REFUSED));
+        eventually(() -> assertThat(node.status().destinations()).hasSize(2)
+                .allMatch(link -> link.state() == LinkState.REFUSED));
 
         old.channel.queueBind("audit", "amq.fanout", "");
 
@@ -151,7 +151,7 @@ class Amqp091LinkTest extends LinkedBrokers {
                 .declare("q");
         node.consume("q", 5, false).awaitInOrder(5);
 
-        node.awaitLink("q", BridgeState.NO_CAPACITY);
+        node.awaitLink("q", LinkState.NO_CAPACITY);
 
         assertThat(old.channel.consumerCount("q")).isPositive();
         assertThat(old.channel.messageCount("q")).isGreaterThan(200);
@@ -171,7 +171,7 @@ class Amqp091LinkTest extends LinkedBrokers {
         for (int i = 0; i < 3; i++) {
             old.channel.basicPublish("", "full", null, new byte[5 << 20]);
         }
-        node.awaitLink("full", BridgeState.NO_CREDIT);
+        node.awaitLink("full", LinkState.NO_CREDIT);
 
         old.channel.basicPublish("", "q", null, new byte[5 << 20]);
         old.publish("q", 1, 50);
@@ -191,8 +191,8 @@ class Amqp091LinkTest extends LinkedBrokers {
                 .declare("q");
         BlockingQueue<Integer> sizes = new LinkedBlockingQueue<>();
         node.channel.basicConsume("q", true, (_, delivery) -> sizes.add(delivery.getBody().length), _ -> {});
-        eventually(() -> assertThat(node.broker.links().stream().flatMap(each -> each.links().stream()))
-                .anyMatch(link -> link.state() == BridgeState.REFUSED
+        eventually(() -> assertThat(node.broker.links().stream().flatMap(each -> each.destinations().stream()))
+                .anyMatch(link -> link.state() == LinkState.REFUSED
                         && link.toString().contains("size limit")));
 
         int limit = (4 << 20) / 5;
@@ -219,7 +219,7 @@ class Amqp091LinkTest extends LinkedBrokers {
             old.publish(queue, 0, 29);
             old.channel.basicPublish("", queue, null, Arrays.copyOf(Node.body(29), 200_000));
             node.consume(queue, 1, false).awaitInOrder(1);
-            node.awaitLink(queue, BridgeState.NO_CREDIT, "'" + queue + "'");
+            node.awaitLink(queue, LinkState.NO_CREDIT, "'" + queue + "'");
 
             Subscriber fast = node.consume(queue, 100, true);
 

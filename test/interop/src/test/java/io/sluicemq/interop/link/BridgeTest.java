@@ -6,7 +6,7 @@ import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -184,10 +184,10 @@ class BridgeTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), keys));
         a.publish("q", 0, 20);
 
-        a.awaitLink("q", BridgeState.NO_CREDIT, "holds 5 of 5 messages", "holds 3 of 3 messages", "no consumers");
+        a.awaitLink("q", LinkState.NO_CREDIT, "holds 5 of 5 messages", "holds 3 of 3 messages", "no consumers");
         a.awaitReady("q", 12);
         c.consume("q", 1, true).awaitInOrder(20);
-        a.awaitLink("q", BridgeState.FLOWING);
+        a.awaitLink("q", LinkState.FLOWING);
     }
 
     @Test
@@ -216,7 +216,8 @@ class BridgeTest extends LinkedBrokers {
         eventually(() -> assertThat(subscriber.received()).isNotEmpty());
         a.reload(entry("bridges", b.port(), "queues: [q]"));
         subscriber.awaitInOrder(500);
-        eventually(() -> assertThat(a.status().links()).allMatch(link -> link.unsettled() + link.inDoubt() == 0));
+        eventually(
+                () -> assertThat(a.status().destinations()).allMatch(link -> link.unsettled() + link.inDoubt() == 0));
         a.reload("");
         a.publish("q", 0, 1);
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ReturnListener;
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.List;
@@ -121,7 +121,7 @@ class BridgedTopicsTest extends LinkedBrokers {
             b.channel.queueBind("q", "events", i + padding);
         }
         b.reload(entry("federations", a.port(), "topics: [events]"));
-        b.awaitLink("(topic events)", BridgeState.FLOWING);
+        b.awaitLink("(topic events)", LinkState.FLOWING);
         a.channel.exchangeDeclare("events", "direct");
         for (int i = 0; i < 30; i++) {
             awaitRouted(a, "events", i + padding, true);
@@ -298,7 +298,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         Subscriber subscriber = subscribe(b, TOPICS, "t");
         Node a = start("a", entry("bridges", b.port(), "forward: always, topics: [t], remote-virtual-host: missing"));
         assertThat(publish(a, TOPICS, "t", 1)).isTrue();
-        assertThat(a.status().links().getFirst().queue()).startsWith("amq.link.link.t.");
+        assertThat(a.status().destinations().getFirst().queue()).startsWith("amq.link.link.t.");
 
         a.reload(entry("bridges", b.port(), "forward: always, topics: [t]"));
         awaitNumbers(subscriber, 1);
@@ -322,7 +322,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         publish(a, TOPICS, "fast", 1);
 
         awaitNumbers(fast, 1);
-        b.awaitLink("(topic slow)", BridgeState.NO_CREDIT, "'q'");
+        b.awaitLink("(topic slow)", LinkState.NO_CREDIT, "'q'");
         b.consume("q", 1, true).awaitInOrder(5);
     }
 
@@ -356,10 +356,10 @@ class BridgedTopicsTest extends LinkedBrokers {
         Integer[] all = range(100).toArray(Integer[]::new);
         awaitNumbers(europe, all);
         assertThat(b.channel.messageCount("full.us")).isBetween(2L, 12L);
-        b.awaitLink("(topic stocks.#)", BridgeState.NO_CREDIT, "stocks.us.#", "'full.us'");
+        b.awaitLink("(topic stocks.#)", LinkState.NO_CREDIT, "stocks.us.#", "'full.us'");
         awaitNumbers(b.consume("full.asia", 1, true), all);
         awaitNumbers(b.consume("full.us", 1, true), all);
-        b.awaitLink("(topic stocks.#)", BridgeState.FLOWING);
+        b.awaitLink("(topic stocks.#)", LinkState.FLOWING);
     }
 
     /** The sender either does not announce that it holds back topics, or announces it and ignores the requests. */
@@ -377,7 +377,7 @@ class BridgedTopicsTest extends LinkedBrokers {
             a.channel.basicPublish(TOPICS, "stocks.us", MessageProperties.PERSISTENT_BASIC, Node.body(i));
         }
 
-        b.awaitLink("(topic stocks.#)", BridgeState.NO_CREDIT, "the link is blocked", "'full'");
+        b.awaitLink("(topic stocks.#)", LinkState.NO_CREDIT, "the link is blocked", "'full'");
         b.awaitReady("full", stored);
         awaitNumbers(b.consume("full", 1, true), range(30).toArray(Integer[]::new));
     }
@@ -465,7 +465,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         b.channel.queueBind("q", TOPICS, "t");
         awaitRouted(a, TOPICS, "t", true);
         b.reload(entry("federations", a.port(), "topics: [t], remote-virtual-host: missing"));
-        eventually(() -> assertThat(b.status().state()).isEqualTo(BridgeState.REFUSED));
+        eventually(() -> assertThat(b.status().state()).isEqualTo(LinkState.REFUSED));
 
         b.reload("");
 
@@ -483,7 +483,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         awaitRouted(a, TOPICS, "t", true);
 
         b.reload(entry("federations", a.port(), "topics: [t], remote-virtual-host: missing"));
-        eventually(() -> assertThat(b.status().state()).isEqualTo(BridgeState.REFUSED));
+        eventually(() -> assertThat(b.status().state()).isEqualTo(LinkState.REFUSED));
         assertThat(publish(a, TOPICS, "t", 1)).isTrue();
         b.reload(federation);
         awaitNumbers(b.consume("q", 0, true), 1);

@@ -2,7 +2,7 @@ package io.sluicemq.interop.link;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -20,7 +20,7 @@ class FederationTest extends LinkedBrokers {
 
         Subscriber stalled = b.consume("q", 5, false);
         eventually(() -> assertThat(stalled.received()).hasSize(5));
-        a.awaitLink("q", BridgeState.NO_CAPACITY);
+        a.awaitLink("q", LinkState.NO_CAPACITY);
         assertThat(b.status().received()).isBetween(5L, 15L);
 
         stalled.channel().close();
@@ -36,9 +36,9 @@ class FederationTest extends LinkedBrokers {
         a.reload(entry("federations", b.port(), "queues: [q]"));
         Subscriber onA = a.consume("q", 1, true);
         Subscriber onB = b.consume("q", 1, true);
-        a.awaitLink("q", BridgeState.FLOWING);
-        eventually(() -> assertThat(a.broker.links().getLast().links())
-                .anyMatch(link -> link.outgoing() && link.state() == BridgeState.FLOWING && link.credit() > 0));
+        a.awaitLink("q", LinkState.FLOWING);
+        eventually(() -> assertThat(a.broker.links().getLast().destinations())
+                .anyMatch(link -> link.outgoing() && link.state() == LinkState.FLOWING && link.credit() > 0));
 
         a.publish("q", 0, 500);
 
@@ -57,12 +57,12 @@ class FederationTest extends LinkedBrokers {
         Subscriber fast = b.consume("q", 300, true);
         fast.awaitInOrder(300);
         fast.channel().close();
-        a.awaitLink("q", BridgeState.NO_DEMAND);
+        a.awaitLink("q", LinkState.NO_DEMAND);
         a.publish("q", 0, 100);
 
         b.consume("q", 1, false).awaitInOrder(1);
 
-        a.awaitLink("q", BridgeState.NO_CAPACITY);
+        a.awaitLink("q", LinkState.NO_CAPACITY);
         assertThat(b.channel.messageCount("q")).isLessThan(5);
     }
 
@@ -89,7 +89,7 @@ class FederationTest extends LinkedBrokers {
 
         Subscriber subscriber = c.consume("q", 10, true);
         subscriber.awaitInOrder(10);
-        b.awaitLink("q", BridgeState.NO_DEMAND);
+        b.awaitLink("q", LinkState.NO_DEMAND);
         a.awaitReady("q", 90);
 
         b.reload(entry("federations", a.port(), "queues: [q], max-hops: 2"));
@@ -103,7 +103,7 @@ class FederationTest extends LinkedBrokers {
         Node b = start("b", entry("federations", a.port(), "queues: [q]"));
         b.channel.queueDeclare("q", false, false, false, Map.of("x-max-length", 100));
         Subscriber subscriber = b.consume("q", 10, true);
-        b.awaitLink("q", BridgeState.REFUSED, "no queue 'q'");
+        b.awaitLink("q", LinkState.REFUSED, "no queue 'q'");
 
         a.channel.queueDeclare("q", false, false, false, Map.of("x-max-length", 100));
         a.publish("q", 0, 10);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.ConnectionFactory;
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import io.sluicemq.harness.CoreClient;
 import io.sluicemq.harness.RawMqttClient;
 import io.sluicemq.harness.StompClient;
@@ -213,8 +213,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
                 message.writeInt(i);
                 producer.send(session.createQueue(queue), message);
             }
-            eventually(() -> assertThat(a.status().links())
-                    .anyMatch(link -> link.queue().equals("Q2") && link.state() == BridgeState.NO_CREDIT));
+            eventually(() -> assertThat(a.status().destinations())
+                    .anyMatch(link -> link.queue().equals("Q2") && link.state() == LinkState.NO_CREDIT));
         }
 
         fast.awaitInOrder(50);
@@ -239,7 +239,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
         Subscriber stalled = b.consume("q", 5, false);
         stalled.awaitInOrder(5);
-        a.awaitLink("q", BridgeState.NO_CAPACITY);
+        a.awaitLink("q", LinkState.NO_CAPACITY);
         assertThat(b.status().received()).isBetween(5L, 15L);
 
         Subscriber fast = b.consume("q", 100, true);
@@ -270,7 +270,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
             }
         }
 
-        a.awaitLink("q", BridgeState.NO_CAPACITY);
+        a.awaitLink("q", LinkState.NO_CAPACITY);
         assertThat(a.status().received() + b.status().received()).isBetween(10L, 60L);
     }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.TcpProxy;
 import java.nio.ByteBuffer;
@@ -37,22 +37,22 @@ class LinkFailureTest extends LinkedBrokers {
         a.publish("q", 0, 5);
         String valid = entry("bridges", b.port(), STATIC);
 
-        assertFails(a, entry("bridges", 1, STATIC), BridgeState.CONNECTING, "connection refused");
-        assertFails(a, valid.replace("amqp:", "amqps:"), BridgeState.CONNECTING, "TLS");
-        assertFails(a, valid.replace("password: guest", "password: wrong"), BridgeState.REFUSED,
+        assertFails(a, entry("bridges", 1, STATIC), LinkState.CONNECTING, "connection refused");
+        assertFails(a, valid.replace("amqp:", "amqps:"), LinkState.CONNECTING, "TLS");
+        assertFails(a, valid.replace("password: guest", "password: wrong"), LinkState.REFUSED,
                 "authentication failed");
-        assertFails(a, valid.replace("user: guest", "user: app"), BridgeState.REFUSED, "link: true");
-        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), BridgeState.REFUSED,
+        assertFails(a, valid.replace("user: guest", "user: app"), LinkState.REFUSED, "link: true");
+        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), LinkState.REFUSED,
                 "absent");
-        assertFails(a, entry("bridges", a.port(), STATIC), BridgeState.REFUSED, "to itself");
-        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-address: /exchanges/x"), BridgeState.REFUSED,
+        assertFails(a, entry("bridges", a.port(), STATIC), LinkState.REFUSED, "to itself");
+        assertFails(a, entry("bridges", b.port(), STATIC + ", remote-address: /exchanges/x"), LinkState.REFUSED,
                 "topics");
 
         a.reload(valid.replace("urls: [", "urls: ['amqp://127.0.0.1:1', "));
         b.declare("q").consume("q", 10, true).awaitInOrder(5);
     }
 
-    private void assertFails(Node node, String yaml, BridgeState state, String reason) throws Exception {
+    private void assertFails(Node node, String yaml, LinkState state, String reason) throws Exception {
         node.reload(yaml);
         node.awaitLink("q", state, reason);
         node.awaitReady("q", 5);
@@ -76,14 +76,14 @@ class LinkFailureTest extends LinkedBrokers {
             a.publish(queue, 0, 5);
         }
 
-        a.awaitLink("missing", BridgeState.REFUSED, "no queue 'missing'");
-        a.awaitLink("denied", BridgeState.REFUSED, "write", "denied");
+        a.awaitLink("missing", LinkState.REFUSED, "no queue 'missing'");
+        a.awaitLink("denied", LinkState.REFUSED, "write", "denied");
         b.awaitReady("other", 5);
 
         b.declare("missing").awaitReady("missing", 5);
         b.reload(yaml.formatted("'#'"));
         b.awaitReady("denied", 5);
-        a.awaitLink("denied", BridgeState.FLOWING);
+        a.awaitLink("denied", LinkState.FLOWING);
         assertLogged("amqp://", "Link refused for queue 'denied'", 1);
     }
 
@@ -99,7 +99,7 @@ class LinkFailureTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), "queues: ['#']").replace("user: guest", "user: peer"));
         a.declare("open").publish("open", 0, 5);
         b.consume("open", 1, true).awaitInOrder(5);
-        assertThat(a.status().links()).noneMatch(link -> link.queue().equals("secret"));
+        assertThat(a.status().destinations()).noneMatch(link -> link.queue().equals("secret"));
 
         b.reload(yaml.formatted("'#'"));
         a.declare("secret").publish("secret", 0, 5);
@@ -113,7 +113,7 @@ class LinkFailureTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC));
         a.publish("q", 0, 30);
 
-        a.awaitLink("q", BridgeState.REFUSED, "is full");
+        a.awaitLink("q", LinkState.REFUSED, "is full");
         b.consume("q", 10, true).awaitInOrder(30);
     }
 
@@ -127,7 +127,7 @@ class LinkFailureTest extends LinkedBrokers {
         a.publish("q", 0, 100);
 
         b.consume("q", 100, true).awaitInOrder(100);
-        a.awaitLink("q", BridgeState.REFUSED, "size limit of 262144");
+        a.awaitLink("q", LinkState.REFUSED, "size limit of 262144");
         a.awaitReady(holder, 1);
         if (holder.equals("dead")) {
             assertThat(a.channel.basicGet(holder, true).getProps().getHeaders().get("x-death")).asString()
@@ -141,7 +141,7 @@ class LinkFailureTest extends LinkedBrokers {
         String yaml = "users: [{name: guest, password: guest, link: true, max-message-size: %s}]";
         Node b = start("b", yaml.formatted("none")).declare("q");
         Node a = start("a", entry("bridges", b.port(), STATIC));
-        a.awaitLink("q", BridgeState.FLOWING);
+        a.awaitLink("q", LinkState.FLOWING);
         b.reload(yaml.formatted("1KiB"));
 
         a.channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[2048]);
@@ -157,12 +157,12 @@ class LinkFailureTest extends LinkedBrokers {
     void shouldResolveLostAcknowledgementsAfterARestartEvenWithoutDemand() throws Exception {
         Node b = start("b", "").declare("q");
         Node a = loseAcknowledgements(b, "");
-        a.awaitLink("q", BridgeState.IN_DOUBT);
+        a.awaitLink("q", LinkState.IN_DOUBT);
         a.broker.stop();
 
         Node restarted = start("a", entry("bridges", b.port(), "queues: [q]"));
 
-        restarted.awaitLink("q", BridgeState.NO_DEMAND);
+        restarted.awaitLink("q", LinkState.NO_DEMAND);
         restarted.publish("q", 5, 10);
         b.consume("q", 10, true).awaitInOrder(10);
     }
@@ -178,7 +178,7 @@ class LinkFailureTest extends LinkedBrokers {
     @Test
     void shouldRequeueInDoubtMessagesOfARemovedEntry() throws Exception {
         Node a = loseAcknowledgements(start("b", "").declare("q"), "");
-        a.awaitLink("q", BridgeState.IN_DOUBT);
+        a.awaitLink("q", LinkState.IN_DOUBT);
 
         a.reload("");
 
@@ -203,7 +203,7 @@ class LinkFailureTest extends LinkedBrokers {
     private Node loseAcknowledgements(Node b, String keys) throws Exception {
         TcpProxy proxy = closing(TcpProxy.to(b.port()));
         Node a = start("a", entry("bridges", proxy.port(), "queues: [q], forward: always" + keys));
-        eventually(() -> assertThat(a.status().links()).anyMatch(link -> link.credit() >= 5));
+        eventually(() -> assertThat(a.status().destinations()).anyMatch(link -> link.credit() >= 5));
         proxy.discardResponses(true);
         a.publish("q", 0, 5);
         b.awaitReady("q", 5);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.link.LinkState;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.testkit.LogCapture;
 import jakarta.jms.MessageConsumer;
@@ -49,7 +49,7 @@ class LinkLimitsTest extends LinkedBrokers {
         a.channel.queueDeclare("q", true, false, false, Map.of("x-dead-letter-exchange", ""));
         publishBytes(a, "q", 1, 2000);
 
-        a.awaitLink("q", BridgeState.REFUSED, "stays in the queue");
+        a.awaitLink("q", LinkState.REFUSED, "stays in the queue");
         a.awaitReady("q", 1);
     }
 
@@ -63,7 +63,7 @@ class LinkLimitsTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC + ", remote-dispatch-type: always-async"));
         a.publish("q", 0, 30);
 
-        a.awaitLink("q", BridgeState.REFUSED);
+        a.awaitLink("q", LinkState.REFUSED);
         b.consume("q", 10, true).awaitInOrder(30);
     }
 
@@ -94,7 +94,7 @@ class LinkLimitsTest extends LinkedBrokers {
         a.publish("q", 0, 50);
         publishBytes(a, "q", 16, 2 << 20);
         a.reload(entry("bridges", b.port(), STATIC));
-        a.awaitLink("q", BridgeState.NO_CREDIT);
+        a.awaitLink("q", LinkState.NO_CREDIT);
 
         a.publish("other", 0, 3000);
         b.consume("other", 100, true).awaitInOrder(3000);
@@ -104,14 +104,14 @@ class LinkLimitsTest extends LinkedBrokers {
     void shouldRefuseOnlyTheLinksAboveTheConnectionMemory() throws Exception {
         Node b = start("b", "limits: {connection-memory: 1MiB}").declare("q");
         Node a = start("a", entry("bridges", b.port(), "queues: [q, '#'], forward: always").replace("200ms", "5s"));
-        a.awaitLink("q", BridgeState.FLOWING);
+        a.awaitLink("q", LinkState.FLOWING);
         long connectedMillis = a.status().sinceMillis();
         for (int i = 0; i < 800; i++) {
             a.channel.queueDeclareNoWait("q" + i, false, false, false, null);
         }
-        eventually(() -> assertThat(a.status().links())
+        eventually(() -> assertThat(a.status().destinations())
                 .hasSize(801)
-                .noneMatch(link -> link.state() == BridgeState.CONNECTING)
+                .noneMatch(link -> link.state() == LinkState.CONNECTING)
                 .anyMatch(link -> link.reasons().toString().contains("connection-memory")));
 
         a.publish("q", 0, 20);
@@ -126,7 +126,7 @@ class LinkLimitsTest extends LinkedBrokers {
 
         start("a", entry("bridges", b.port(), STATIC)).publish("q", 0, 1);
 
-        b.awaitLink("q", BridgeState.FLOWING, "max-hops (1)");
+        b.awaitLink("q", LinkState.FLOWING, "max-hops (1)");
     }
 
     @Test
@@ -138,7 +138,7 @@ class LinkLimitsTest extends LinkedBrokers {
 
         b.declare("q").consume("q", 10, true);
 
-        b.awaitLink("q", BridgeState.REFUSED);
+        b.awaitLink("q", LinkState.REFUSED);
         a.awaitReady("q", 1);
     }
 
@@ -150,7 +150,7 @@ class LinkLimitsTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC + ", topics: [t]"));
         a.publish("q", 0, 100);
 
-        a.awaitLink("q", BridgeState.NO_CREDIT, "disk");
+        a.awaitLink("q", LinkState.NO_CREDIT, "disk");
         assertThat(b.channel.messageCount("q")).isLessThan(10);
 
         for (int i = 0; i < 50; i++) {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -88,7 +88,7 @@ class LinkParametersTest extends LinkedBrokers {
                 "\"out\"", "running"));
         call(node, "DELETE", "parameters/shovel/%2F/in", "", 204);
         call(node, "GET", "parameters/shovel/%2F/in", "", 404);
-        assertThat(node.broker.links()).extracting(BridgeStatus::name).containsExactly("shovel:/:out");
+        assertThat(node.broker.links()).extracting(LinkStatus::name).containsExactly("shovel:/:out");
     }
 
     /** Each of the four kinds of source feeds each of the four kinds of destination. */
@@ -107,7 +107,7 @@ class LinkParametersTest extends LinkedBrokers {
                     end("dest", (i & 4) == 0 ? "amqp://" : remote, (i & 8) == 0, "to" + i)), 201);
         }
         eventually(() -> assertThat(node.broker.links())
-                .allMatch(entry -> entry.links().stream().anyMatch(link -> link.credit() > 0)));
+                .allMatch(entry -> entry.destinations().stream().anyMatch(link -> link.credit() > 0)));
 
         for (int i = 0; i < 16; i++) {
             for (int number = 0; number < 20; number++) {
@@ -119,11 +119,11 @@ class LinkParametersTest extends LinkedBrokers {
 
         subscribers.forEach(each -> each.awaitInOrder(20));
         eventually(() -> assertThat(call(node, "GET", "shovels/%2F", "", 200).split("running", -1)).hasSize(16 + 1));
-        eventually(() -> assertThat(node.broker.links()).flatMap(BridgeStatus::links)
+        eventually(() -> assertThat(node.broker.links()).flatMap(LinkStatus::destinations)
                 .allMatch(link -> link.unsettled() == 0));
         for (int i : List.of(2, 5)) {
             String own = node.broker.links().stream().filter(entry -> entry.name().endsWith(":s" + i)).findFirst()
-                    .orElseThrow().links().getFirst().queue();
+                    .orElseThrow().destinations().getFirst().queue();
             call(node, "DELETE", "parameters/shovel/%2F/s" + i, "", 204);
             call(node, "GET", "queues/%2F/" + own, "", 404);
         }
@@ -194,7 +194,7 @@ class LinkParametersTest extends LinkedBrokers {
         node.channel.queueBind("local", "amq.fanout", "");
         Subscriber events = node.consume("local", 10, true);
         Subscriber jobs = node.consume("jobs", 10, true);
-        eventually(() -> assertThat(node.status().links()).hasSize(3).allMatch(link -> link.credit() > 0));
+        eventually(() -> assertThat(node.status().destinations()).hasSize(3).allMatch(link -> link.credit() > 0));
 
         other.publish("jobs", 0, 20);
         other.channel.basicPublish("amq.topic", "eu.orders", null, Node.body(0));
@@ -227,7 +227,7 @@ class LinkParametersTest extends LinkedBrokers {
                 201);
         node.channel.exchangeDeclare("audit", "direct");
         node.channel.queueBind("q", "audit", "key");
-        eventually(() -> assertThat(node.status().links()).anyMatch(link -> link.credit() > 0));
+        eventually(() -> assertThat(node.status().destinations()).anyMatch(link -> link.credit() > 0));
 
         for (int hops : List.of(2, 1)) {
             other.channel.basicPublish("amq.direct", "key", new AMQP.BasicProperties.Builder().userId("guest")

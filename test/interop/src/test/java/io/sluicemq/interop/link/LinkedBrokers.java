@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.api.bridge.BridgeState;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkState;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.RealClients;
@@ -154,15 +154,15 @@ abstract class LinkedBrokers {
             eventually(() -> assertThat(channel.messageCount(queue)).as("%s", broker.links()).isEqualTo(count));
         }
 
-        BridgeStatus status() {
-            List<BridgeStatus> all = broker.links();
+        LinkStatus status() {
+            List<LinkStatus> all = broker.links();
             assertThat(all).isNotEmpty();
             return all.getFirst();
         }
 
         /** Waits until a link of the queue has this state, with reasons that contain the texts in order. */
-        void awaitLink(String queue, BridgeState state, String... reasons) {
-            eventually(() -> assertThat(status().links()).anySatisfy(link -> {
+        void awaitLink(String queue, LinkState state, String... reasons) {
+            eventually(() -> assertThat(status().destinations()).anySatisfy(link -> {
                 assertThat(link.queue()).isEqualTo(queue);
                 assertThat(link.state()).isEqualTo(state);
                 if (reasons.length > 0) {

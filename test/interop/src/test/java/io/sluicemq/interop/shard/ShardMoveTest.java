@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.GetResponse;
-import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.link.LinkStatus;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.harness.ShardedBrokers;
 import io.sluicemq.interop.shard.ShardOperator.Result;
@@ -292,8 +292,8 @@ class ShardMoveTest {
         succeed("move / b");
         succeed("move other a");
 
-        eventually(() -> assertThat(shards.broker("b").links()).flatExtracting(BridgeStatus::links)
-                .extracting(BridgeStatus.Destination::inDoubt).containsExactly(1L));
+        eventually(() -> assertThat(shards.broker("b").links()).flatExtracting(LinkStatus::destinations)
+                .extracting(LinkStatus.Destination::inDoubt).containsExactly(1L));
         proxy.discardResponses(false);
         proxy.forwardTo(shards.port("b"));
         publish(shards.channel("a"), "q", PERSISTENT, "3");

@@ -7,7 +7,7 @@ import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.SaslClientExchange;
+import io.sluicemq.api.link.SaslClientExchange;
 import io.sluicemq.base.Loop;
 import io.sluicemq.simulation.InvariantViolationError;
 import java.util.List;

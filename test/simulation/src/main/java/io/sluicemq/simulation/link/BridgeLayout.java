@@ -2,11 +2,11 @@ package io.sluicemq.simulation.link;
 
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
-import io.sluicemq.api.bridge.BridgeConfig;
-import io.sluicemq.api.bridge.BridgePeerConfig;
-import io.sluicemq.api.bridge.BridgePolicy;
-import io.sluicemq.api.bridge.BridgeTlsConfig;
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkConfig;
+import io.sluicemq.api.link.LinkPeerConfig;
+import io.sluicemq.api.link.LinkPolicy;
+import io.sluicemq.api.link.LinkTlsConfig;
+import io.sluicemq.api.link.LinkUrl;
 import java.time.Duration;
 import java.util.List;
 import java.util.random.RandomGenerator;
@@ -17,7 +17,7 @@ import java.util.stream.IntStream;
  *
  * @param ring whether the first broker follows the last
  */
-record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean duplex, int maxHops) {
+record BridgeLayout(int brokers, boolean ring, LinkPolicy.Mode mode, boolean duplex, int maxHops) {
 
     /** Its consumers may have selectors. */
     static final String WORK = "q.work";
@@ -38,8 +38,8 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
     /** Nine consecutive seeds cover a pair, a chain and a ring in each mode. */
     static BridgeLayout of(long seed, RandomGenerator random) {
         int shape = Math.floorMod(seed, 3);
-        BridgePolicy.Mode mode = BridgePolicy.Mode.values()[Math.floorMod(seed / 3, 3)];
-        boolean duplex = mode != BridgePolicy.Mode.BRIDGE_ALWAYS && random.nextBoolean();
+        LinkPolicy.Mode mode = LinkPolicy.Mode.values()[Math.floorMod(seed / 3, 3)];
+        boolean duplex = mode != LinkPolicy.Mode.BRIDGE_ALWAYS && random.nextBoolean();
         return new BridgeLayout(shape == 0 ? 2 : 3, shape == 2, mode, duplex, oneOf(random, 1, 2, 2, 5));
     }
 
@@ -54,7 +54,7 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
     }
 
     boolean onDemand() {
-        return mode != BridgePolicy.Mode.BRIDGE_ALWAYS;
+        return mode != LinkPolicy.Mode.BRIDGE_ALWAYS;
     }
 
     /** Returns the length of the shortest route, which exceeds {@code maxHops} if there is none. */
@@ -72,25 +72,25 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
     }
 
     /** Returns a broker's entries, with new random windows. A URL's port is the index of the peer. */
-    List<BridgeConfig> entries(int broker, RandomGenerator random) {
-        boolean pulls = mode == BridgePolicy.Mode.FEDERATION;
+    List<LinkConfig> entries(int broker, RandomGenerator random) {
+        boolean pulls = mode == LinkPolicy.Mode.FEDERATION;
         int peer = pulls ? broker - 1 : broker + 1;
         if (!ring && (peer < 0 || peer == brokers)) {
             return List.of();
         }
-        List<BridgeUrl> urls = List.of(new BridgeUrl(false, "broker", Math.floorMod(peer, brokers)));
-        BridgePolicy policy = new BridgePolicy(
+        List<LinkUrl> urls = List.of(new LinkUrl(false, "broker", Math.floorMod(peer, brokers)));
+        LinkPolicy policy = new LinkPolicy(
                 mode,
                 List.of("q.#"),
                 List.of(),
                 List.of("news.#"),
-                pulls || random.nextBoolean() ? BridgePolicy.DispatchType.ALWAYS_SYNC : BridgePolicy.DispatchType.AUTO,
+                pulls || random.nextBoolean() ? LinkPolicy.DispatchType.ALWAYS_SYNC : LinkPolicy.DispatchType.AUTO,
                 pulls ? oneOf(random, 0, 0, 20_000) : 0,
                 oneOf(random, 1, 4, 20, 1000),
                 duplex,
                 maxHops);
-        BridgePeerConfig login =
-                new BridgePeerConfig(urls, null, null, BridgeTlsConfig.DEFAULT, null, null, Duration.ofMillis(100));
-        return List.of(new BridgeConfig("link", "/", login, policy, null));
+        LinkPeerConfig login =
+                new LinkPeerConfig(urls, null, null, LinkTlsConfig.DEFAULT, null, null, Duration.ofMillis(100));
+        return List.of(new LinkConfig("link", "/", login, policy, null));
     }
 }

@@ -1,11 +1,11 @@
 package io.sluicemq.simulation.link;
 
-import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.link.LinkStatus;
+import io.sluicemq.api.link.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
-import io.sluicemq.bridge.BridgeEngine;
-import io.sluicemq.bridge.BridgeEnvironment;
+import io.sluicemq.bridge.LinkEngine;
+import io.sluicemq.bridge.LinkEnvironment;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.engine.RecoveredBrokerState;
@@ -42,7 +42,7 @@ final class SimulatedNode {
     final SimulatedDisk disk = new SimulatedDisk();
     final List<SimulatedSocket> sockets = new ArrayList<>();
     BrokerEngine engine;
-    BridgeEngine links;
+    LinkEngine links;
     BridgeWorkload client;
 
     /** Whether the journal's workers are suspended, so that nothing becomes durable. */
@@ -86,7 +86,7 @@ final class SimulatedNode {
                 config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,
                 store, state -> {});
         AnonymousLinkLogin login = new AnonymousLinkLogin("link");
-        links = new BridgeEngine(new BridgeEnvironment(
+        links = new LinkEngine(new LinkEnvironment(
                 engine,
                 engine.operations(null),
                 login,
@@ -204,13 +204,13 @@ final class SimulatedNode {
             }
         }
         if (group.failures().count() == 0) {
-            CompletableFuture<List<BridgeStatus>> status = links.status();
+            CompletableFuture<List<LinkStatus>> status = links.status();
             for (int i = 0; i < 100 && !status.isDone(); i++) {
                 loops.forEach(ManualLoop::runIteration);
             }
-            for (BridgeStatus entry : status.getNow(List.of())) {
+            for (LinkStatus entry : status.getNow(List.of())) {
                 text.append("\n  " + entry.peer() + " " + entry.state() + " " + entry.reason());
-                entry.links().forEach(link -> text.append("\n    ").append(link));
+                entry.destinations().forEach(link -> text.append("\n    ").append(link));
             }
         }
         return text.toString();

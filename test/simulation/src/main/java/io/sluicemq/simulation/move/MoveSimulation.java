@@ -4,7 +4,7 @@ import static io.sluicemq.simulation.InvariantViolationError.unless;
 import static io.sluicemq.simulation.move.SimulatedShard.VHOST;
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.link.LinkUrl;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.shard.catalog.ShardStatus;
@@ -54,7 +54,7 @@ final class MoveSimulation {
     MoveSimulation(long seed) {
         random = new SplittableRandom(seed);
         List<ShardList.Shard> members = Stream.of("a", "b", "c")
-                .map(name -> new ShardList.Shard(name, List.of(new BridgeUrl(false, name, 1)), false)).toList();
+                .map(name -> new ShardList.Shard(name, List.of(new LinkUrl(false, name, 1)), false)).toList();
         shards = members.stream().map(each -> new SimulatedShard(new ShardList(each.name(), "a", members), random))
                 .toList();
         holder = shards.get(1);

@@ -15,11 +15,11 @@ class LinkMutationTest {
     private static final int MAX_SEEDS = 300;
     private static final int STEPS = 500;
 
-    private static final List<String> SEND_EARLY = List.of("BridgeConsumer.whenDurable");
+    private static final List<String> SEND_EARLY = List.of("LinkConsumer.whenDurable");
     private static final List<String> REPORT_EARLY =
-            List.of("StreamMarkRegistry.handOver", "StreamMarkRegistry.whenDurable");
+            List.of("TransferMarkRegistry.handOver", "TransferMarkRegistry.whenDurable");
     private static final List<String> IGNORE_REFUSAL =
-            List.of("StreamReceiver$InboundMessage.stopAfterRefusal", "RouteReceiver.refusing");
+            List.of("SequenceReceiver$InboundMessage.stopAfterRefusal", "RouteReceiver.refusing");
 
     /** Shared, because loading and compiling the broker costs more than the runs. */
     private static final ClassLoader BROKER = new MutatingClassLoader(

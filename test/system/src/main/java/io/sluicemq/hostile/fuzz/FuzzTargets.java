@@ -8,7 +8,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
-import io.sluicemq.bridge.BridgeCodecRoundTrip;
+import io.sluicemq.bridge.LinkCodecRoundTrip;
 import io.sluicemq.broker.observe.metrics.BrokerCounters;
 import io.sluicemq.harness.DeterministicBroker;
 import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
@@ -103,8 +103,8 @@ final class FuzzTargets {
         all.add(new FuzzTarget("codec-link-metadata", List.of(linkMetadata()), FuzzTargets::receiveForwarded));
         all.add(new FuzzTarget(
                 "codec-link-interests", texts("=x%2C=a.#%2Cd%2Cn1\n=%2C=%252C%2Ct%2Cn1%2Cn2"),
-                BridgeCodecRoundTrip::interests));
-        all.add(new FuzzTarget("codec-link-demand", texts("n > 1%2Cn1%2Cn2,*,?%2Cn3"), BridgeCodecRoundTrip::demand));
+                LinkCodecRoundTrip::interests));
+        all.add(new FuzzTarget("codec-link-demand", texts("n > 1%2Cn1%2Cn2,*,?%2Cn3"), LinkCodecRoundTrip::demand));
         all.add(sasl("codec-sasl-plain", "SaslPlainResponseParser", "\0guest\0guest"));
         all.add(sasl("codec-sasl-amqplain", "AmqplainResponseParser", "\5LOGINS\0\0\0\1a\bPASSWORDS\0\0\0\1b"));
         all.add(sasl("codec-sasl-scram-first", "ScramMessageParser$ClientFirst", "n,,n=a=2Cb,r=nonce"));

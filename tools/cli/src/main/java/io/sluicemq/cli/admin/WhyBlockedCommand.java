@@ -135,7 +135,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
 
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
-        List<String> links = BridgeReport.lines(response);
+        List<String> links = LinkReport.lines(response);
         List<String> waits = BlockedProducerReport.lines(WaitReport.fromJson(response), report);
         List<String> resources = lines(ResourceReport.fromJson(response));
         boolean blocked = !report.addresses().isEmpty() || report.resourceAlarm() != null;

@@ -1,9 +1,9 @@
 package io.sluicemq.broker.feature.link.queue;
 
-import io.sluicemq.api.bridge.DemandSource;
-import io.sluicemq.api.bridge.QueueDemand;
-import io.sluicemq.api.bridge.QueueWatchSpec;
-import io.sluicemq.api.bridge.QueueWatchSpec.Detail;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.QueueDemand;
+import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.api.link.QueueWatchSpec.Detail;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -72,14 +72,14 @@ public final class DemandTracker {
     }
 
     private final QueueState queue;
-    private final QueueBridges links;
+    private final QueueLinks links;
     private final List<WatchState> watches = new ArrayList<>(1);
     private final RecentPoll gets = new RecentPoll();
     private final RecentPoll drains = new RecentPoll();
     private int lastMessageBytes = 16 << 10;
     private boolean scheduled;
 
-    DemandTracker(QueueBridges links) {
+    DemandTracker(QueueLinks links) {
         this.queue = links.queue();
         this.links = links;
     }

@@ -1,7 +1,7 @@
 package io.sluicemq.broker.feature.link.queue;
 
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.bridge.BridgeDelivery;
+import io.sluicemq.api.link.LinkDelivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
@@ -11,7 +11,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** The connection's copy of a delivery. The entry stays on the queue's loop, which may reclaim it at any time. */
-final class ForwardedDelivery implements BridgeDelivery {
+final class ForwardedDelivery implements LinkDelivery {
 
     private static final int MAX_REFUSAL_LENGTH = 256;
 
@@ -23,7 +23,7 @@ final class ForwardedDelivery implements BridgeDelivery {
 
     private @Nullable String refusal;
 
-    private final BridgeConsumer consumer;
+    private final LinkConsumer consumer;
     private final Loop clientLoop;
     private final long number;
     private final List<String> path;
@@ -33,7 +33,7 @@ final class ForwardedDelivery implements BridgeDelivery {
     private final int windowBytes;
     private @Nullable Message message;
 
-    ForwardedDelivery(BridgeConsumer consumer, Loop clientLoop, QueueEntry entry, long number, List<String> path,
+    ForwardedDelivery(LinkConsumer consumer, Loop clientLoop, QueueEntry entry, long number, List<String> path,
             List<String> topics) {
         this.consumer = consumer;
         this.clientLoop = clientLoop;

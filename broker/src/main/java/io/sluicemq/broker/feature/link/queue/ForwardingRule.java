@@ -1,13 +1,13 @@
 package io.sluicemq.broker.feature.link.queue;
 
-import io.sluicemq.api.bridge.BridgeConsumerSpec;
-import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.link.DemandSource;
+import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.settings.options.BridgeQueueFilter;
+import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -24,8 +24,8 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Bounds the set of skipped messages to about 1 MiB. Beyond it the link stops until it reconnects. */
     private static final int MAX_SKIPPED = 1 << 16;
 
-    private final QueueBridges links;
-    private final BridgeConsumerSpec spec;
+    private final QueueLinks links;
+    private final LinkConsumerSpec spec;
     private final List<String> newPath;
     private final LongHashSet skipped;
     private final Runnable onExcluded;
@@ -41,7 +41,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Null until the peer has a full subscription. */
     private @Nullable HeldTopics held;
 
-    ForwardingRule(QueueBridges links, BridgeConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
+    ForwardingRule(QueueLinks links, LinkConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
         this.links = links;
         this.spec = spec;
         this.newPath = List.of(node);
@@ -95,7 +95,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     private boolean allowsPath(Message message) {
         List<String> path = message.path();
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
-        return path.isEmpty() || links.queue().options().filter() instanceof BridgeQueueFilter
+        return path.isEmpty() || links.queue().options().filter() instanceof LinkQueueFilter
                 || path.size() < spec.maxHops() && !path.contains(spec.peerNode());
     }
 

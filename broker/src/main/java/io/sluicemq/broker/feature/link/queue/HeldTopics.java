@@ -1,6 +1,6 @@
 package io.sluicemq.broker.feature.link.queue;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
@@ -8,7 +8,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.routing.TopicPatternSet;
-import io.sluicemq.broker.settings.options.BridgeQueueFilter;
+import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -65,15 +65,15 @@ final class HeldTopics {
     /** Only the address with which the peer receives the message counts, which keeps each address in order. */
     private @Nullable String patternOf(Message message) {
         List<String> linked =
-                queue.options().filter() instanceof BridgeQueueFilter filter ? filter.topicsOf(message) : null;
+                queue.options().filter() instanceof LinkQueueFilter filter ? filter.topicsOf(message) : null;
         if (linked == null) {
             return null;
         }
         String topic = linked.isEmpty()
-                ? BridgeQueueSpec.topicName(message.exchange(), message.routingKey())
-                : BridgeQueueSpec.topicName(linked.get(0), linked.get(1));
+                ? LinkQueueSpec.topicName(message.exchange(), message.routingKey())
+                : LinkQueueSpec.topicName(linked.get(0), linked.get(1));
         boolean reply = !queue.options().durable(); // of the link queues, only that for replies is not durable
-        String pattern = held.match(reply ? BridgeQueueSpec.replyTopic(message) : topic);
+        String pattern = held.match(reply ? LinkQueueSpec.replyTopic(message) : topic);
         // The cost is known only afterwards, so the scan pays it before the next message.
         consumer.setLinkRuleCost(held.work());
         return pattern;

@@ -405,7 +405,7 @@ public final class Amqp10MessageParser {
         return at < 0 ? null : EncodedValueReader.octets(bytes, at);
     }
 
-    /** Checks the user-id, and the application property that Qpid JMS presents if it is absent or a bridge drops it. */
+    /** Checks the user-id, and the application property that Qpid JMS presents if it is absent or a link drops it. */
     public boolean hasValidUserId(UserPrincipal user) {
         if (userId() instanceof byte[] id && !user.maySendAs(new String(id, StandardCharsets.UTF_8))) {
             return false;

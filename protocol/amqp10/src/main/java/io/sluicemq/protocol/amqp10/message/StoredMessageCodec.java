@@ -48,7 +48,7 @@ public final class StoredMessageCodec {
     /**
      * Prepares the encoder for a delivery. The message keeps the remainder of its own time-to-live.
      *
-     * @param topics see {@link io.sluicemq.api.bridge.BridgeDelivery#topics}; the first becomes the message's address
+     * @param topics see {@link io.sluicemq.api.link.LinkDelivery#topics}; the first becomes the message's address
      */
     public static void encode(
             Delivery delivery, List<String> path, List<String> topics, long nowMillis, Amqp10MessageEncoder encoder) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 public interface PeerConnection {
 
     /** Initiates a link. The connection chooses its session and handle. */
-    void attach(Attach request, PeerLink.Handler handler);
+    void attach(Attach request, PeerAttachment.Handler handler);
 
     /** Returns the size limit of an outgoing frame. A larger attach or flow frame closes the connection. */
     int maxFrameBytes();
@@ -36,7 +36,7 @@ public interface PeerConnection {
         void onOpened(PeerConnection connection, Open remote);
 
         /** Returns the handler for a link that the peer initiates, or throws to refuse the link. */
-        PeerLink.Handler onAttach(Attach request) throws Amqp10Exception;
+        PeerAttachment.Handler onAttach(Attach request) throws Amqp10Exception;
 
         /** Receives the error with which either side ends the connection, before {@link #onClosed}. */
         void onError(ErrorCondition error);

@@ -12,7 +12,7 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 import org.jspecify.annotations.Nullable;
 
 /** The receiving end of a link to another broker. */
-public interface PeerReceiver extends PeerLink {
+public interface PeerReceiver extends PeerAttachment {
 
     /**
      * Completes the attach and starts to grant credit.
@@ -34,7 +34,7 @@ public interface PeerReceiver extends PeerLink {
     String blockedOn();
 
     /** Decides on credit and stores the link's messages. */
-    non-sealed interface Handler extends PeerLink.Handler {
+    non-sealed interface Handler extends PeerAttachment.Handler {
 
         /** Receives the peer's attach. The handler must eventually start or close the link. */
         void onAttach(PeerReceiver link, Attach remote);

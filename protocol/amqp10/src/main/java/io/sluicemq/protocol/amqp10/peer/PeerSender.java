@@ -9,7 +9,7 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 import org.jspecify.annotations.Nullable;
 
 /** The sending end of a link to another broker. */
-public interface PeerSender extends PeerLink {
+public interface PeerSender extends PeerAttachment {
 
     /**
      * Completes the attach and starts to apply the peer's credit to {@code consumer}, which the handler cancels.
@@ -26,7 +26,7 @@ public interface PeerSender extends PeerLink {
     void updateLimit();
 
     /** Encodes and settles the link's deliveries. */
-    non-sealed interface Handler extends PeerLink.Handler {
+    non-sealed interface Handler extends PeerAttachment.Handler {
 
         /** Receives the peer's attach. The handler must eventually start or close the link. */
         void onAttach(PeerSender link, Attach remote);

@@ -146,7 +146,7 @@ final class CoreConverter {
         return alias;
     }
 
-    /** Adds the original ID to a reply that is correlated by an alias, so that a restart or a bridge keeps it. */
+    /** Adds the original ID to a reply that is correlated by an alias, so that a restart or a link keeps it. */
     static CoreHeader withOriginalCorrelation(CoreHeader header) {
         return MessageIdAliases.any()
                 && MessageIdAliases.originalOf(namedProperty(header, Property.CORRELATION_ID)) instanceof String id

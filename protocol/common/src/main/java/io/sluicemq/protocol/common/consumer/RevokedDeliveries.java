@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The deliveries revoked by a timeout or by the end of their consumer link. The client may still acknowledge them,
+ * The deliveries revoked by a timeout or by the end of their consumer. The client may still acknowledge them,
  * and a transaction that does so must not commit.
  *
  * <p>Invariant: ranges neither overlap nor touch. Beyond {@link #MAX_RANGES}, the lowest two are merged, so a

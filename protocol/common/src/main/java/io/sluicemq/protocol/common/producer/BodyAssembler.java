@@ -29,7 +29,7 @@ public final class BodyAssembler {
 
     public static final int UNKNOWN_LENGTH = -1;
 
-    /** The channel or link on which the bodies arrive. */
+    /** The channel or AMQP 1.0 link on which the bodies arrive. */
     public interface Listener {
 
         /**

@@ -1,5 +1,0 @@
-/** Bridges and federations: their configuration, outbound connections and status. */
-@NullMarked
-package io.sluicemq.api.bridge;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,46 @@
+package io.sluicemq.api.link;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * The nearest consumers that have one selector. Each selector has its own path: with a shared path, a selector would
+ * travel around a ring of brokers indefinitely, even after its consumer has left.
+ *
+ * @param selector a selector's text, {@link #ALL} or {@link #UNKNOWN}
+ * @param via the nodes that the demand came through, starting with the consumers'; empty for local consumers
+ */
+public record DemandSource(String selector, List<String> via) {
+
+    /** The consumers take every message. */
+    public static final String ALL = "*";
+
+    /** The consumers' selectors were too long to send. */
+    public static final String UNKNOWN = "?";
+
+    /** A local consumer without a selector. */
+    public static final DemandSource LOCAL = new DemandSource(ALL, List.of());
+
+    public boolean takesAll() {
+        return selector.equals(ALL);
+    }
+
+    public boolean hasSelector() {
+        return !takesAll() && !selector.equals(UNKNOWN);
+    }
+
+    /** Returns whether the demand may be passed on to this peer. */
+    public boolean mayReach(String peerNode, int maxHops) {
+        return via.size() < maxHops && !via.contains(peerNode);
+    }
+
+    /** Returns this demand as received from a node. */
+    public DemandSource from(String node) {
+        return new DemandSource(selector, Stream.concat(via.stream(), Stream.of(node)).toList());
+    }
+
+    /** Returns the source with the shorter path, or this one if they are equally long. */
+    public DemandSource nearer(DemandSource other) {
+        return via.size() <= other.via.size() ? this : other;
+    }
+}

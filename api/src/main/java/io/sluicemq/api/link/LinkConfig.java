@@ -1,0 +1,24 @@
+package io.sluicemq.api.link;
+
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One validated entry of {@code bridges} or {@code federations}. A reload reconnects an entry that is no longer equal.
+ *
+ * @param name unique across both lists
+ * @param virtualHost the local virtual host
+ * @param inDoubtTimeout how long messages may stay in doubt before they are released; null for no limit
+ * @param shovel null unless the entry runs a shovel
+ * @param federated restricts the policy's queues, and adds exchanges; null except for a federation upstream
+ */
+public record LinkConfig(
+        String name, String virtualHost, LinkPeerConfig peer, LinkPolicy policy,
+        @Nullable Duration inDoubtTimeout,
+        @Nullable ShovelOptions shovel, @Nullable FederatedResources federated) {
+
+    public LinkConfig(String name, String virtualHost, LinkPeerConfig peer, LinkPolicy policy,
+            @Nullable Duration inDoubtTimeout) {
+        this(name, virtualHost, peer, policy, inDoubtTimeout, null, null);
+    }
+}

@@ -1,0 +1,37 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.message.MessageFilter;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A consumer that forwards a queue's messages to another broker. It ranks below all local consumers and is exempt from
+ * exclusivity, the slow-consumer policy and delivery limits. Its deliveries are never pre-settled.
+ *
+ * @param link identifies the bridge or federation on this broker, across restarts
+ * @param sources the peer's demand, whose paths end with the peer; empty to forward without demand. Unless its
+ *     selectors are unknown, the peer also receives the messages that nothing else here can take, whatever their path.
+ * @param maxMessageBytes the limit on header plus body; a larger message is treated as rejected
+ * @param numbered whether journaled messages are forwarded exactly once; see {@link LinkConsumerHandle#resolve}
+ */
+public record LinkConsumerSpec(
+        String queue,
+        String link,
+        String peerNode,
+        List<DemandSource> sources,
+        int maxHops,
+        @Nullable MessageFilter filter,
+        long maxMessageBytes,
+        boolean numbered) {
+
+    /** The journals of the previous build may still hold the records of links with this prefix. No link may use it. */
+    public static final String SHARD_PREFIX = "amq.shard.";
+
+    /** Recovery takes a link with this prefix for the mark of an unsupported data directory. No link may use it. */
+    public static final String COPY_PREFIX = "amq.copies.";
+
+    /** Returns whether a bridge or federation with this name would be mistaken for a link of an earlier build. */
+    public static boolean isReserved(String name) {
+        return name.startsWith(SHARD_PREFIX) || name.startsWith(COPY_PREFIX);
+    }
+}

@@ -1,0 +1,13 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.consumer.ConsumerTarget;
+
+/** Receives a link consumer's deliveries, each of which is a {@link LinkDelivery}. */
+public interface LinkConsumerTarget extends ConsumerTarget {
+
+    /** A message cannot be sent, for example because of its size. It was dead-lettered, or else kept and skipped. */
+    void onMessageRefused(String reason, boolean deadLettered);
+
+    /** The consumer has begun to skip messages that came from the peer or have reached the hop limit. */
+    default void onExcludedByPath() {}
+}

@@ -1,0 +1,75 @@
+package io.sluicemq.api.link;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The operations that bridges and federations need in addition to those of a client. They run with the permissions of
+ * their session, on its event loop, and everything that they open ends with that session.
+ */
+@LoopOwned
+public interface LinkOperations {
+
+    /** Returns the node ID: the broker's persistent ID, a colon and the virtual host name. */
+    String nodeId();
+
+    /** Returns whether all messages of a topic take one route, as for a fanout exchange or a key of {@code amq.topic}. */
+    boolean hasSingleRoute(String topic);
+
+    /**
+     * Selects the users whose inbound transfer sequences this session may take over; initially none. Opening a sequence of any other
+     * user fails with {@code AccessRefused}.
+     *
+     * @param revoked called on any event loop
+     */
+    void allowTakeoverFrom(Predicate<String> revoked);
+
+    /** Reports the demand of present and future queues, except exclusive, temporary and subscription queues. */
+    Watch watch(QueueWatchSpec spec, QueueListener listener);
+
+    /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
+    void subscribe(LinkConsumerSpec spec, LinkConsumerTarget target, Callback<LinkConsumerHandle> callback);
+
+    /**
+     * Opens the receiving end of a sequence. A previous receiver is stopped, and the callback runs once its writes are
+     * durable. Fails with {@code LimitReached} if the user has too many sequences.
+     *
+     * @param sequence the sender's {@link LinkConsumerHandle#sequenceId}; null if it does not number its messages
+     * @param queue the target queue; null to read only the high-water mark
+     * @param onReplaced runs if a later receiver takes over the sequence
+     */
+    void receive(
+            @Nullable String sequence, @Nullable String queue, Runnable onReplaced, Callback<InboundSequence> callback);
+
+    /**
+     * Declares a link's queue and routes the peer's interests to it. When the session ends, only the durable interests
+     * remain, and a queue without any is deleted. Fails with {@code AccessRefused} if the user may not read a topic.
+     *
+     * @param interests the complete set; null to keep the known ones
+     */
+    void updateQueue(LinkQueueSpec spec, @Nullable List<LinkInterest> interests, Callback<@Nullable Void> callback);
+
+    /** Reports this broker's complete set of interests for the peer's queue, initially and after each change. */
+    Watch watchInterests(LinkQueueSpec spec, Consumer<List<LinkInterest>> listener);
+
+    /** Like {@link #receive}, for the peer's link queue. A message whose destination no longer exists is discarded. */
+    void receivePublished(
+            @Nullable String sequence, LinkQueueSpec spec, Runnable onReplaced, Callback<InboundSequence> callback);
+
+    /** Receives the events of a watch. It is never called from within a call to the session. */
+    interface QueueListener {
+        /** Reports a new queue or a change, at most once per iteration of the queue's event loop. */
+        void onDemand(String queue, QueueDemand demand);
+
+        void onRemoved(String queue);
+    }
+
+    interface Watch {
+        /** Stops the events immediately. Idempotent. */
+        void close();
+    }
+}

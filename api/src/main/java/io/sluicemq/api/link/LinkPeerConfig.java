@@ -1,0 +1,53 @@
+package io.sluicemq.api.link;
+
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How to reach and log in to the other broker.
+ *
+ * @param urls tried in turn; empty for a virtual host of this broker or, over AMQP 1.0, of another shard
+ * @param user null, like {@code password}, for SASL EXTERNAL or ANONYMOUS
+ * @param tls applies to {@code amqps} URLs
+ * @param virtualHost the remote virtual host; null for the peer's default
+ * @param addressTemplate the remote address, in which {@code {name}} stands for the local name; null to follow the
+ *     conventions of the peer's product
+ * @param amqp091 whether the link speaks AMQP 0-9-1 instead of AMQP 1.0
+ * @param timeouts apply to AMQP 0-9-1
+ */
+public record LinkPeerConfig(
+        List<LinkUrl> urls,
+        @Nullable String user,
+        @Nullable String password,
+        LinkTlsConfig tls,
+        @Nullable String virtualHost,
+        @Nullable String addressTemplate,
+        Duration maxRetryInterval,
+        boolean amqp091,
+        Timeouts timeouts) {
+
+    /**
+     * @param heartbeatSeconds 0 for the peer's interval
+     * @param connectMillis 0 for this broker's handshake timeout
+     */
+    public record Timeouts(int heartbeatSeconds, int connectMillis) {
+        public static final Timeouts DEFAULT = new Timeouts(60, 0);
+    }
+
+    /** Creates the settings of a link that speaks AMQP 1.0. */
+    public LinkPeerConfig(List<LinkUrl> urls, @Nullable String user, @Nullable String password, LinkTlsConfig tls,
+            @Nullable String virtualHost, @Nullable String addressTemplate, Duration maxRetryInterval) {
+        this(urls, user, password, tls, virtualHost, addressTemplate, maxRetryInterval, false, Timeouts.DEFAULT);
+    }
+
+    public LinkPeerConfig {
+        urls = List.copyOf(urls);
+    }
+
+    /** Omits the password. */
+    @Override
+    public String toString() {
+        return "LinkPeerConfig[urls=" + urls + ", user=" + user + "]";
+    }
+}

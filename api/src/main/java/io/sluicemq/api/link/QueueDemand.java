@@ -1,0 +1,21 @@
+package io.sluicemq.api.link;
+
+import java.util.List;
+
+/**
+ * A snapshot of what a queue's consumers can take. Browsers are not counted. For five seconds, a get counts as a
+ * consumer with one credit, and a drain as one credit.
+ *
+ * @param sources one per distinct selector, sorted; empty without demand
+ * @param freeCredit the number of messages that the consumers could take now
+ * @param consumed the number of messages dispatched to them since the watch began
+ * @param ready the ready messages, without those that all consumers have examined and not matched
+ * @param upstreams the number of watches with {@link QueueWatchSpec.Detail#CAPACITY} that see demand
+ */
+public record QueueDemand(
+        boolean durable, List<DemandSource> sources, long freeCredit, long consumed, long ready, int upstreams) {
+
+    public boolean hasDemand() {
+        return !sources.isEmpty();
+    }
+}

@@ -1,0 +1,80 @@
+package io.sluicemq.broker.feature.link;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.TopologyWriter;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingRules;
+import io.sluicemq.broker.routing.RoutingTable;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Converts between a peer's interests and the bindings of its link queue. */
+final class LinkBindings {
+
+    /** The nodes that the interest came through, one per line. A binding of a static bridge has none. */
+    private static final String VIA = "x-link-via";
+
+    private LinkBindings() {}
+
+    static Binding toBinding(String queue, LinkInterest interest) {
+        String via = String.join("\n", interest.via());
+        Map<String, @Nullable Object> arguments =
+                interest.durable() ? Map.of(VIA, via) : Map.of(VIA, via, TopologyWriter.TRANSIENT_BINDING, true);
+        return Binding.toQueue(interest.exchange(), queue, interest.key(), RoutingArguments.of(arguments));
+    }
+
+    /** Returns the interest that any binding expresses, or null for a binding of a static bridge. */
+    static @Nullable LinkInterest toInterest(RoutingTable<QueueProxy> table, Binding binding) {
+        List<String> via = List.of();
+        if (table.queue(binding.destination()) instanceof QueueProxy queue && queue.spec().kind() == QueueKind.LINK) {
+            if (!(binding.arguments().asMap().get(VIA) instanceof CharSequence nodes)) {
+                return null;
+            }
+            via = nodes.toString().lines().toList();
+        }
+        return new LinkInterest(binding.source(), binding.routingKey(), TopologyWriter.isDurable(table, binding),
+                via);
+    }
+
+    /** Returns whether the exchange can have topics of the link queue. */
+    static boolean isRelevant(LinkQueueSpec spec, Exchange<QueueProxy> exchange) {
+        return !exchange.isInternal() && (isTopicExchange(exchange.name()) || spec.includes(exchange.name(), ""));
+    }
+
+    /**
+     * Returns whether a queue receives a virtual topic and the link transfers the queue itself. Its copies are made on
+     * the producer's broker and cross as messages of the queue, so the topic must not deliver them a second time.
+     */
+    static boolean crossesAsQueue(LinkQueueSpec spec, RoutingRules rules, String queue) {
+        return rules.virtualTopicOf(queue) != null && spec.entryQueues().test(queue);
+    }
+
+    static boolean isTopicExchange(String exchange) {
+        return exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+    }
+
+    /** Returns the key that covers a subscriber's key within the pattern, or null if they have no topic in common. */
+    static @Nullable String narrow(LinkQueueSpec spec, String key) {
+        if (!WildcardPattern.hasWildcardCharacter(key)) {
+            return spec.topics().test(key) ? key : null;
+        }
+        String pattern = requireNonNull(spec.pattern());
+        if (spec.topics().test(key) && (!key.contains("#") || pattern.endsWith("#"))) {
+            return key;
+        }
+        boolean disjoint = WildcardPattern.validate(key).isEmpty()
+                && WildcardPattern.validate(pattern).isEmpty()
+                && !WildcardPattern.of(key).overlaps(WildcardPattern.of(pattern));
+        return disjoint ? null : pattern;
+    }
+}

@@ -1,0 +1,243 @@
+package io.sluicemq.broker.feature.link;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.settings.options.LinkQueueFilter;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps the routes to one link queue equal to the peer's interests. Owned by the virtual host's home loop. */
+@LoopOwned
+final class LinkQueue {
+
+    /** Bounds the work per iteration. Each change requests another pass. */
+    private static final int MAX_CHANGES = 1024;
+
+    private final VirtualHost host;
+    private final Loop loop;
+    private final String name;
+    private final TopologyRescan rescan;
+
+    /** The latest session of the link, whose user authorizes the bindings. It may have closed. */
+    private @Nullable LinkSession session;
+
+    private @Nullable LinkQueueSpec spec;
+    private List<LinkInterest> interests;
+    private @Nullable QueueProxy replyQueue;
+    private @Nullable BrokerError error;
+    private boolean connected;
+    private boolean stopped;
+
+    LinkQueue(VirtualHost host, String name) {
+        this.host = host;
+        this.loop = host.home().loop();
+        this.name = name;
+        this.rescan = new TopologyRescan(host, this::sync);
+        // After a restart, the recovered bindings are the last known interests.
+        this.interests = host.table().bindingsToQueue(name).stream()
+                .map(binding -> LinkBindings.toInterest(host.table(), binding))
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    void update(LinkSession from, LinkQueueSpec next, @Nullable List<LinkInterest> wanted,
+            CrossLoopCallback<@Nullable Void> response) {
+        // A connection declares the queue before it sends interests, so those of another session are outdated.
+        if (session == null || wanted == null && (next.peerNode() != null || !connected)) {
+            session = from;
+            spec = next;
+            connected = next.peerNode() != null;
+        }
+        if (wanted != null && from == session) {
+            interests = wanted;
+        }
+        declare(Callback.of(
+                _ -> {
+                    sync();
+                    // An outdated interest must not prevent the attach that replaces it.
+                    response.complete(loop, wanted == null && !interests.isEmpty() ? null : error, null);
+                },
+                failure -> response.failed(loop, failure)));
+        requestSync();
+    }
+
+    void requestSync() {
+        if (!spec().isForReplies()) {
+            rescan.start();
+        }
+    }
+
+    private void declare(Callback<TopologyOperations.QueueStatus> callback) {
+        Map<String, @Nullable Object> arguments = spec().isForReplies()
+                ? Map.of(LinkQueueSpec.ARGUMENT, spec().link())
+                : Map.of(LinkQueueSpec.ARGUMENT, spec().link(), QueueSpec.SUBSCRIPTION_TOPIC, spec().pattern());
+        QueueSpec queue =
+                new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments,
+                        QueueKind.LINK);
+        try {
+            QueueOptions options = QueueOptions.parse(queue, host.name());
+            host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,
+                    new CrossLoopCallback<>(loop, callback));
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            callback.onFailure(e.error());
+        }
+    }
+
+    /** Returns null if the queue was deleted or an ordinary queue has its name. */
+    private @Nullable QueueProxy queue() {
+        QueueProxy found = host.table().queue(name);
+        return found != null && found.queue().options().filter() instanceof LinkQueueFilter ? found : null;
+    }
+
+    /** Updates the routes and {@link #error}; returns the number of items examined. */
+    private int sync() {
+        QueueProxy queue = stopped ? null : queue();
+        if (queue == null) {
+            error = host.noQueue(name);
+            return 0;
+        }
+        error = null;
+        ((LinkQueueFilter) requireNonNull(queue.queue().options().filter()))
+                .update(new LinkedTopicRule(host, spec()));
+        if (spec().isForReplies()) {
+            routeReplies(queue);
+            return 0;
+        }
+        Set<Binding> missing = wantedBindings();
+        List<Binding> surplus = new ArrayList<>(host.table().bindingsToQueue(name));
+        surplus.removeIf(missing::remove);
+        // Bind first, so that no message falls between two versions of a binding.
+        missing.stream()
+                .limit(MAX_CHANGES)
+                .forEach(each -> host.topology().bind(session(), each.toSpec(), recordError()));
+        if (missing.size() <= MAX_CHANGES || error != null) {
+            surplus.stream().limit(MAX_CHANGES).forEach(this::unbind);
+        }
+        return interests.size() + (spec().always() ? host.table().exchangeCount() : 0);
+    }
+
+    private void routeReplies(QueueProxy queue) {
+        if (replyQueue != null && !replyQueue.equals(queue)) {
+            host.replyRoutes().update(replyQueue, List.of());
+        }
+        replyQueue = queue;
+        List<LinkInterest> nodes = new ArrayList<>(interests);
+        String peerNode = requireNonNull(spec().peerNode());
+        nodes.add(new LinkInterest("", peerNode, false, List.of(peerNode)));
+        host.replyRoutes().update(queue, nodes);
+    }
+
+    private Set<Binding> wantedBindings() {
+        Set<Binding> wanted = new LinkedHashSet<>();
+        interests.forEach(interest -> wanted.add(LinkBindings.toBinding(name, interest)));
+        if (spec().always()) {
+            for (Exchange<QueueProxy> exchange : host.table().exchanges()) {
+                String key = LinkBindings.isTopicExchange(exchange.name()) ? requireNonNull(spec().pattern()) : "#";
+                wanted.add(Binding.toQueue(exchange.name(), name, key));
+            }
+        }
+        wanted.removeIf(binding -> {
+            Exchange<QueueProxy> exchange = host.table().exchange(binding.source());
+            return exchange == null || !LinkBindings.isRelevant(spec(), exchange) || !authorize(binding);
+        });
+        return wanted;
+    }
+
+    private boolean authorize(Binding binding) {
+        boolean byKey = LinkBindings.isTopicExchange(binding.source());
+        if (session().principal().permissionsIn(host.name(), "")
+                .allowsKey(Permission.READ, binding.source(), byKey ? binding.routingKey() : null)) {
+            return true;
+        }
+        String topic = byKey ? binding.routingKey() : binding.source();
+        error = new BrokerError.AccessRefused(
+                session().user(),
+                BrokerError.Kind.EXCHANGE,
+                binding.source(),
+                host.name(),
+                "read access to topic '" + topic + "' refused for user '" + session().user() + "'");
+        return false;
+    }
+
+    private void unbind(Binding binding) {
+        host.topology().unbind(session(), binding.toSpec(), recordError());
+    }
+
+    /** The topology reports a failure before it returns. */
+    private CrossLoopCallback<@Nullable Void> recordError() {
+        return new CrossLoopCallback<>(loop, Callback.then(() -> {}, failure -> error = failure));
+    }
+
+    /** Drops the transient interests when the link's session ends; returns true if the queue was deleted. */
+    boolean detach(LinkSession ended) {
+        if (ended != session) {
+            return false;
+        }
+        connected = false;
+        interests = interests.stream().filter(LinkInterest::durable).toList();
+        QueueProxy queue = queue();
+        if (queue != null && !spec().isForReplies() && (spec().always() || !interests.isEmpty())) {
+            requestSync();
+            return false;
+        }
+        stop();
+        if (queue != null) {
+            queue.run(loop, queue.queue()::remove);
+        }
+        return true;
+    }
+
+    /** Stops collecting messages. Those already collected stay until the link returns or an operator removes them. */
+    void retire(QueueProxy proxy) {
+        stop();
+        host.table().bindingsToQueue(name).forEach(this::unbind);
+        proxy.run(loop, () -> {
+            Queue queue = proxy.queue();
+            // Only replies are not durable, and their requesters are gone.
+            if (!queue.spec().durable()
+                    || queue.gauges().ready() + queue.gauges().delayed() + queue.gauges().unsettled() == 0) {
+                queue.remove();
+            }
+        });
+    }
+
+    private void stop() {
+        stopped = true;
+        rescan.stop();
+        if (replyQueue != null) {
+            host.replyRoutes().update(replyQueue, List.of());
+        }
+    }
+
+    /** The first {@link #update} sets the specification and the session. */
+    private LinkQueueSpec spec() {
+        return requireNonNull(spec);
+    }
+
+    private LinkSession session() {
+        return requireNonNull(session);
+    }
+}

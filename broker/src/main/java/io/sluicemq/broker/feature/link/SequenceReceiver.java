@@ -1,0 +1,527 @@
+package io.sluicemq.broker.feature.link;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.link.InboundSequence;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PendingPublishResult;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.CapacityOverdraft;
+import io.sluicemq.broker.flow.MulticastAccounts;
+import io.sluicemq.broker.flow.credit.CreditReservation;
+import io.sluicemq.broker.host.TransferMarkRegistry;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.journal.ExactlyOnceCompletion;
+import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.journal.TransferSource;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
+import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.resource.capacity.PublishRateLimit;
+import io.sluicemq.broker.routing.MessageHeaderSupplier;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.options.QueueOptions;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Stores a link's messages strictly in order, so that one high-water mark describes all of them.
+ *
+ * <p>A message is submitted only after its predecessor was stored, which is normally immediate. Otherwise it waits here;
+ * the link's credit bounds these messages, and they count as message memory. A queue that rejects overflow promises
+ * capacity first, because its ordinary check follows the append, which has already raised the mark.
+ */
+@LoopOwned
+final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Receiver, SessionLinkOperations.Resource {
+
+    private final SessionLinkOperations links;
+    private final LinkSession session;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final @Nullable String sequence;
+    private final @Nullable String queue;
+    private final @Nullable LinkQueueSpec topics;
+    private final Runnable onReplaced;
+    private final ArrayDeque<InboundMessage> waiting = new ArrayDeque<>(0);
+    private final List<Runnable> whenIdle = new ArrayList<>(0);
+
+    /** Null if the sender does not number its messages. */
+    private @Nullable SnapshotRef<LinkRecord.Mark> mark;
+
+    /** Null unless the sender can hold back topics. */
+    private @Nullable FullSubscriptions full;
+
+    private long initialMark;
+    private long lastNumber;
+
+    /** The message that was submitted and is not yet stored, or null. */
+    private @Nullable InboundMessage admitting;
+
+    /** The incomplete messages, plus one while the sequence opens. */
+    private int inFlight;
+
+    /** The error with which all further messages fail, or null. */
+    private @Nullable BrokerError stopped;
+
+    private boolean closed;
+
+    /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
+    SequenceReceiver(SessionLinkOperations links, @Nullable String sequence, @Nullable String queue,
+            @Nullable LinkQueueSpec topics,
+            Runnable onReplaced) {
+        this.links = links;
+        this.session = links.session();
+        this.host = session.host();
+        this.loop = session.loop();
+        this.sequence = sequence;
+        this.queue = queue;
+        this.topics = topics;
+        this.onReplaced = onReplaced;
+    }
+
+    void open(Callback<InboundSequence> callback) {
+        if (sequence == null) {
+            callback.onSuccess(this);
+            return;
+        }
+        inFlight++;
+        CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response = new CrossLoopCallback<>(loop, new Callback<>() {
+            @Override
+            public void onSuccess(SnapshotRef<LinkRecord.Mark> opened) {
+                if (stopped != null) {
+                    onFailure(stopped);
+                    return;
+                }
+                mark = opened;
+                initialMark = opened.get().highWaterMark();
+                lastNumber = initialMark;
+                onCompleted();
+                callback.onSuccess(SequenceReceiver.this);
+            }
+
+            @Override
+            public void onFailure(BrokerError error) {
+                close();
+                onCompleted();
+                callback.onFailure(error);
+            }
+        });
+        Predicate<String> revoked = links.revokedUsers();
+        loop.send(host.home().loop(),
+                () -> host.extension(TransferMarkRegistry.class).open(sequence, session.user(), revoked, this,
+                        response));
+    }
+
+    @Override
+    public Loop loop() {
+        return loop;
+    }
+
+    @Override
+    public long highWaterMark() {
+        return initialMark;
+    }
+
+    @Override
+    public boolean mayReject() {
+        return queue != null && route(queue) instanceof RoutingResult found
+                && Arrays.stream(found.targets()).map(QueueProxy::queue).anyMatch(SequenceReceiver::mayReject);
+    }
+
+    @Override
+    public void isolateTopics(int maxInTransit, Runnable onChanged) {
+        full = new FullSubscriptions(session, requireNonNull(topics), maxInTransit, onChanged);
+    }
+
+    @Override
+    public List<String> heldTopics() {
+        return full == null ? List.of() : full.heldTopics();
+    }
+
+    @Override
+    public String describeHeldTopics() {
+        return full == null ? "" : full.describe();
+    }
+
+    private static boolean mayReject(Queue target) {
+        AddressLimits limits = target.account().limits();
+        return target.options().rejectsOverflow()
+                || limits.policy() == AddressFullPolicy.FAIL
+                || limits.blockTimeoutNanos() != AddressLimits.NONE;
+    }
+
+    /** Returns the route to a queue or, if there is none, to the anycast address with its name. Otherwise null. */
+    private @Nullable RoutingResult route(String name) {
+        RoutingTable<QueueProxy> table = host.table();
+        if (table.target(name) instanceof QueueProxy found) {
+            return RoutingResult.of(found);
+        }
+        TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();
+        table.route(requireNonNull(table.exchange("")), name, MessageHeaderSupplier.NONE, targets);
+        return targets.anycast().isEmpty() ? null : RoutingResult.of(targets);
+    }
+
+    @Override
+    public void publish(Message received, long number, Completion completion, Producer producer) {
+        List<String> otherTopics = received.hiddenKeys();
+        received.hiddenKeys(List.of());
+        Message message = topics == null ? received : withAllowedKeys(received, topics);
+        completion.addPending();
+        inFlight++;
+        InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
+        next.refusal = stopped != null ? stopped : next.checkAndRoute(otherTopics);
+        boolean needsPromise =
+                next.refusal == null && queue != null && requireNonNull(next.route).size() > 0
+                        && next.target().queue().needsPromise();
+        if (next.refusal == null && !needsPromise && !next.awaitsRoute && admitting == null && waiting.isEmpty()) {
+            next.submit(true);
+            return;
+        }
+        CreditReservation.spendUnreserved(producer);
+        waiting.add(next);
+        next.awaitsPromise = needsPromise;
+        session.context().memory().charge(message.memoryBytes());
+        message.retainBody();
+        if (needsPromise) {
+            next.requestPromise();
+        }
+        submitWaiting();
+    }
+
+    /** Drops the CC keys outside the entry or the user's permissions. A refusal would let any publisher stop a link. */
+    private Message withAllowedKeys(Message message, LinkQueueSpec entry) {
+        if (message.extraKeys().isEmpty() || message.exceedsKeyLimit()) {
+            return message; // routing refuses a message above the limit
+        }
+        List<String> allowed = message.extraKeys().stream()
+                .filter(key -> entry.allowsExtraKey(message.exchange(), key))
+                .filter(key -> session.producers().checkPublishAccess(message.exchange(), key) == null)
+                .toList();
+        return message.forwarded(message.path(), message.deaths(), allowed);
+    }
+
+    private void submitWaiting() {
+        while (admitting == null && !waiting.isEmpty() && !waiting.peek().awaitsPromise
+                && !waiting.peek().awaitsRoute) {
+            InboundMessage next = waiting.poll();
+            next.submit(false);
+            next.message.releaseBody();
+            session.context().memory().release(next.message.memoryBytes());
+        }
+    }
+
+    /** If a later message were stored, the mark would cover the refused one, and the sender would remove it. */
+    private void stopAfterRefusal(BrokerError error) {
+        if (sequence != null && stopped == null) {
+            stopped = error;
+        }
+    }
+
+    @Override
+    public void handOver(Runnable then) {
+        boolean notify = !closed && mark != null;
+        stop("a newer connection of the link took over the transfer sequence", then);
+        if (notify) {
+            onReplaced.run();
+        }
+    }
+
+    @Override
+    public void close() {
+        close(false);
+    }
+
+    @Override
+    public void close(boolean forgetMark) {
+        if (!closed) {
+            closed = true;
+            links.resources().remove(this);
+            if (full != null) {
+                full.close();
+            }
+            stop("the link was closed", () -> {
+                if (sequence != null) {
+                    loop.send(host.home().loop(),
+                            () -> host.extension(TransferMarkRegistry.class).close(sequence, this, forgetMark));
+                }
+            });
+        }
+    }
+
+    private void stop(String reason, Runnable then) {
+        stopped = new BrokerError.Unavailable(reason);
+        if (inFlight == 0) {
+            then.run();
+            return;
+        }
+        whenIdle.add(then);
+        // Use a separate task: the caller may be a callback of the admission controller.
+        loop.execute(() -> {
+            if (admitting != null) {
+                session.producers().admission().cancel(admitting.producer);
+            }
+        });
+    }
+
+    private void onCompleted() {
+        inFlight--;
+        while (inFlight == 0 && !whenIdle.isEmpty()) {
+            whenIdle.removeFirst().run();
+        }
+    }
+
+    private final class InboundMessage extends ExactlyOnceCompletion implements CapacityOverdraft {
+        private final Message message;
+        private final long number;
+        private final Completion completion;
+        private final Producer producer;
+        private @Nullable RoutingResult route;
+        private @Nullable BrokerError refusal;
+        private boolean awaitsPromise;
+        private boolean awaitsRoute;
+        private boolean promised;
+        private boolean stored;
+        private boolean enqueued;
+
+        InboundMessage(Message message, long number, Completion completion, Producer producer) {
+            super(session.loop());
+            this.message = message;
+            this.number = number;
+            this.completion = completion;
+            this.producer = producer;
+        }
+
+        /** Returns the reason to refuse the message, or null. */
+        @Nullable
+        BrokerError checkAndRoute(List<String> otherTopics) {
+            if (number != 0 && number <= lastNumber) {
+                return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
+            }
+            lastNumber = Math.max(lastNumber, number);
+            return queue == null ? routeByExchange(otherTopics) : routeToQueue(queue);
+        }
+
+        private @Nullable BrokerError routeToQueue(String queue) {
+            BrokerError denied = session.producers().checkPublishAccess("", queue);
+            RoutingResult found = route(queue);
+            if (denied != null || found == null) {
+                return denied != null ? denied : host.noQueue(queue);
+            }
+            route = found.anycast() == null ? found : found.forMessage(message, "");
+            if (route.persistsAll()) {
+                message.makeDurable();
+            }
+            return null;
+        }
+
+        private @Nullable BrokerError routeByExchange(List<String> otherTopics) {
+            PublishResult result = PublishRefusal.NO_ACCESS;
+            if (topics != null && topics.transfers(message.exchange(), message.routingKey())) {
+                result = otherTopics.isEmpty()
+                        ? session.producers().route(message)
+                        : session.producers().routeAll(copiesFor(otherTopics, topics));
+            }
+            if (result instanceof PendingPublishResult pending) {
+                awaitsRoute = true;
+                pending.whenKnown(known -> {
+                    awaitsRoute = false;
+                    refusal = known instanceof RoutingResult
+                            ? onRouted(known)
+                            : new BrokerError.Unavailable("the link was closed");
+                    submitWaiting();
+                });
+                return null;
+            }
+            return onRouted(result);
+        }
+
+        private @Nullable BrokerError onRouted(PublishResult result) {
+            if (result instanceof RoutingResult || result == PublishRefusal.NO_EXCHANGE) {
+                // Another product sends this node's own messages back to it.
+                boolean echo = message.path().contains(host.nodeId());
+                route = result instanceof RoutingResult found && !echo
+                        ? withoutLinkedQueues(found)
+                        : RoutingResult.EMPTY;
+                return null;
+            }
+            if (result == PublishRefusal.NO_DIVERT_TARGET) {
+                return new BrokerError.Unavailable(PublishRefusal.NO_DIVERT_TARGET_REASON);
+            }
+            String exchange = message.exchange();
+            if (result == PublishRefusal.MATCHING_LIMIT) {
+                return new BrokerError.InvalidArgument(
+                        BrokerError.Kind.EXCHANGE, exchange, host.name(), "message",
+                        PublishRefusal.MATCHING_LIMIT_REASON);
+            }
+            return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
+                    "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
+        }
+
+        /** Returns the message and, only for routing, a copy for each further topic of the entry. */
+        private List<Message> copiesFor(List<String> otherTopics, LinkQueueSpec entry) {
+            List<Message> copies = new ArrayList<>(List.of(message));
+            for (int i = 0; i + 1 < otherTopics.size(); i += 2) {
+                if (entry.transfers(otherTopics.get(i), otherTopics.get(i + 1))) {
+                    Message copy = message
+                            .deadLettered(otherTopics.get(i), otherTopics.get(i + 1), message.extraKeys(), List.of())
+                            .forwarded(message.path(), message.deaths());
+                    copies.add(withAllowedKeys(copy, entry));
+                }
+            }
+            return copies;
+        }
+
+        private RoutingResult withoutLinkedQueues(RoutingResult found) {
+            QueueProxy[] kept = Arrays.stream(found.targets())
+                    .filter(each -> !LinkBindings.crossesAsQueue(
+                            requireNonNull(topics), host.rules(), each.queue().name()))
+                    .toArray(QueueProxy[]::new);
+            return kept.length == found.size() ? found : RoutingResult.of(kept);
+        }
+
+        QueueProxy target() {
+            return requireNonNull(route).targets()[0];
+        }
+
+        /** Retrying a message that exceeds an empty queue would block all later messages forever. */
+        private BrokerError permanentIfTooLarge(BrokerError error) {
+            for (QueueProxy each : Objects.requireNonNullElse(route, RoutingResult.EMPTY).targets()) {
+                Queue target = each.queue();
+                QueueOptions options = target.options();
+                boolean exceedsLength = options.rejectsOverflow()
+                        && options.maxBodyBytes() != QueueOptions.NONE
+                        && message.bodyBytes() > options.maxBodyBytes();
+                if (exceedsLength
+                        || (error instanceof BrokerError.AddressFull
+                                && !target.account().canEverFit(message.sizeBytes(), 0))) {
+                    String reason = "a message of " + message.sizeBytes() + " bytes exceeds the size limit of queue '"
+                            + target.name() + "'";
+                    return new BrokerError.InvalidArgument(
+                            BrokerError.Kind.QUEUE, target.name(), host.name(), "message", reason);
+                }
+            }
+            return error;
+        }
+
+        void requestPromise() {
+            Queue target = target().queue();
+            loop.send(target.loop(), () -> {
+                BrokerError error = target.isRemoved()
+                        ? host.noQueue(target.name())
+                        : target.promise(List.of(new PromisedMessage(message)));
+                target.loop().send(loop, () -> {
+                    awaitsPromise = false;
+                    promised = error == null;
+                    refusal = error;
+                    submitWaiting();
+                });
+            });
+        }
+
+        void submit(boolean onCredit) {
+            BrokerError error = stopped != null ? stopped : refusal;
+            if (error != null) {
+                fail(loop, error);
+                return;
+            }
+            admitting = this;
+            MulticastAccounts multicast = queue == null
+                    ? MulticastAccounts.of(host, message)
+                    : MulticastAccounts.of(host.multicastAccount("", queue));
+            RoutingResult all = requireNonNull(route);
+            RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
+            if (queue != null && matching.size() == 0 && message.durable()) {
+                session.context().metrics().onUnrouted(host.name(), session, message);
+            }
+            session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);
+            seal();
+        }
+
+        @Override
+        public @Nullable TransferSource sequence() {
+            return mark == null || number == 0 ? null : new TransferSource(mark.get().sequenceId(), number);
+        }
+
+        @Override
+        public boolean isPromised() {
+            return promised;
+        }
+
+        @Override
+        public boolean mayBeRejected() {
+            return queue == null;
+        }
+
+        @Override
+        public boolean mayOverdraw(CapacityAccount account) {
+            return full != null && full.mayOverdraw(account, message);
+        }
+
+        @Override
+        public boolean tryExceed(PublishRateLimit limit) {
+            return full != null && full.tryExceed(limit, message);
+        }
+
+        @Override
+        public void onOverdrawn(CapacityAccount account) {
+            if (full != null) {
+                full.onOverdrawn(account, message);
+            }
+        }
+
+        @Override
+        public void onStored(int queues) {
+            stored = true;
+            enqueued = queues > 0;
+            if (mark != null && number != 0) {
+                mark.publish(mark.get().raisedTo(number));
+            }
+            admitNext();
+        }
+
+        private void admitNext() {
+            if (admitting == this) {
+                admitting = null;
+                if (!waiting.isEmpty()) {
+                    loop.execute(SequenceReceiver.this::submitWaiting);
+                }
+            }
+        }
+
+        @Override
+        protected void complete(@Nullable BrokerError error) {
+            if (promised && !enqueued) {
+                target().run(loop, () -> target().queue().withdraw(List.of(new PromisedMessage(message))));
+            }
+            if (stored) {
+                // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
+                completion.succeed(loop);
+            } else {
+                stopAfterRefusal(requireNonNull(error));
+                admitNext();
+                completion.fail(loop, permanentIfTooLarge(error));
+            }
+            onCompleted();
+        }
+    }
+}

@@ -1,0 +1,202 @@
+package io.sluicemq.broker.feature.link;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.link.InboundSequence;
+import io.sluicemq.api.link.LinkConsumerHandle;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.link.LinkInterest;
+import io.sluicemq.api.link.LinkOperations;
+import io.sluicemq.api.link.LinkQueueSpec;
+import io.sluicemq.api.link.QueueWatchSpec;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.QueueOperation;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.host.HostExtension;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.ExchangeType;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
+
+/** Opens one session's watches, link consumers and inbound transfer sequences, and closes them with the session. */
+@LoopOwned
+public final class SessionLinkOperations implements LinkOperations, HostExtension.SessionPart {
+
+    /** Names are stored in journal records. */
+    private static final int MAX_NAME_LENGTH = 1024;
+
+    /** Something that ends with the session. */
+    interface Resource {
+        void close();
+
+        default void accessChanged() {}
+    }
+
+    record LinkedQueue(QueueProxy queue, String link) {}
+
+    private final LinkSession session;
+    private final Set<Resource> resources = new LinkedHashSet<>();
+    private Predicate<String> revokedUsers = user -> false;
+
+    /** The messages that the peer refused. They outlive a consumer, because a refusal ends it. */
+    private final Map<LinkedQueue, LongHashSet> skipped = new HashMap<>();
+
+    private int pruneAt;
+
+    private final LinkQueueRegistry registry;
+
+    /** The link queues that this session has declared. Their bindings are authorized instead of their consumer. */
+    private final Set<String> ownQueues = new LinkedHashSet<>();
+
+    public SessionLinkOperations(LinkSession session, LinkQueueRegistry registry) {
+        this.session = session;
+        this.registry = registry;
+    }
+
+    LinkSession session() {
+        return session;
+    }
+
+    Set<Resource> resources() {
+        return resources;
+    }
+
+    Predicate<String> revokedUsers() {
+        return revokedUsers;
+    }
+
+    @Override
+    public boolean hasSingleRoute(String topic) {
+        Exchange<QueueProxy> exchange = session.host().table().exchange(topic);
+        return exchange == null || exchange.type() == ExchangeType.FANOUT;
+    }
+
+    @Override
+    public String nodeId() {
+        return session.host().nodeId();
+    }
+
+    @Override
+    public void allowTakeoverFrom(Predicate<String> revoked) {
+        revokedUsers = revoked;
+    }
+
+    @Override
+    public Watch watch(QueueWatchSpec spec, QueueListener listener) {
+        QueueWatch watch = new QueueWatch(this, spec, listener);
+        resources.add(watch);
+        watch.start();
+        return watch;
+    }
+
+    @Override
+    public void subscribe(LinkConsumerSpec spec, LinkConsumerTarget target,
+            Callback<LinkConsumerHandle> callback) {
+        QueueProxy queue = session.host().table().queue(spec.queue());
+        BrokerError denied = checkRead(spec.queue());
+        if (denied != null) {
+            callback.onFailure(denied);
+        } else if (queue == null) {
+            callback.onFailure(session.host().noQueue(spec.queue()));
+        } else if (queue.queue().isLockedFor(session) || isPrivate(queue)) {
+            callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
+        } else if (!ownQueues.contains(spec.queue())
+                && session.check(QueueOperation.TRANSFER, spec.queue()) instanceof BrokerError refusal) {
+            callback.onFailure(refusal);
+        } else if (checkName(spec.link() + spec.peerNode(), callback)) {
+            LinkConsumerProxy proxy = new LinkConsumerProxy(this, queue, spec, target);
+            resources.add(proxy);
+            proxy.open(callback);
+        }
+    }
+
+    /** The peer names the queue, and a pattern such as {@code #} matches any name. */
+    private boolean isPrivate(QueueProxy proxy) {
+        return !QueueWatch.isLinkable(proxy) && !proxy.ownership().is(Ownership.Kind.INTERNAL);
+    }
+
+    LongHashSet skipped(LinkedQueue key) {
+        if (skipped.size() > pruneAt) {
+            skipped.keySet()
+                    .removeIf(each -> !each.queue.equals(session.host().table().queue(each.queue.queue().name())));
+            pruneAt = 2 * skipped.size();
+        }
+        return skipped.computeIfAbsent(key, absent -> new LongHashSet());
+    }
+
+    @Override
+    public void receive(@Nullable String sequence, @Nullable String queue, Runnable onReplaced,
+            Callback<InboundSequence> callback) {
+        open(sequence, new SequenceReceiver(this, sequence, queue, null, onReplaced), callback);
+    }
+
+    @Override
+    public void receivePublished(
+            @Nullable String sequence, LinkQueueSpec spec, Runnable onReplaced, Callback<InboundSequence> callback) {
+        if (spec.isForReplies()) {
+            callback.onSuccess(new ReplyReceiver(session, spec.link()));
+        } else {
+            open(sequence, new SequenceReceiver(this, sequence, null, spec, onReplaced), callback);
+        }
+    }
+
+    private void open(@Nullable String sequence, SequenceReceiver receiver, Callback<InboundSequence> callback) {
+        if (sequence == null || checkName(sequence, callback)) {
+            resources.add(receiver);
+            receiver.open(callback);
+        }
+    }
+
+    @Override
+    public void updateQueue(LinkQueueSpec spec, @Nullable List<LinkInterest> interests,
+            Callback<@Nullable Void> callback) {
+        ownQueues.add(spec.queue());
+        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
+    }
+
+    @Override
+    public Watch watchInterests(LinkQueueSpec spec, Consumer<List<LinkInterest>> listener) {
+        InterestWatch watch = new InterestWatch(this, spec, listener);
+        resources.add(watch);
+        watch.start();
+        return watch;
+    }
+
+    BrokerError.@Nullable AccessRefused checkRead(String queue) {
+        QueueProxy own = ownQueues.contains(queue) ? session.host().table().queue(queue) : null;
+        return own != null && own.ownership().is(Ownership.Kind.INTERNAL) ? null : session.checkRead(queue);
+    }
+
+    private boolean checkName(String name, Callback<?> callback) {
+        if (name.length() > MAX_NAME_LENGTH) {
+            callback.onFailure(new BrokerError.LimitReached(
+                    "characters in a transfer sequence name", session.user(), session.virtualHost(), MAX_NAME_LENGTH));
+            return false;
+        }
+        return true;
+    }
+
+    /** Cancels the link consumers whose user lost read permission. */
+    @Override
+    public void accessChanged() {
+        List.copyOf(resources).forEach(Resource::accessChanged);
+        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.reauthorize(name)));
+    }
+
+    @Override
+    public void close() {
+        List.copyOf(resources).forEach(Resource::close);
+        ownQueues.forEach(name -> session.host().change(session.loop(), topology -> registry.detach(session, name)));
+    }
+}

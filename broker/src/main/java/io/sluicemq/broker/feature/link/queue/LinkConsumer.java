@@ -1,0 +1,327 @@
+package io.sluicemq.broker.feature.link.queue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.link.LinkConsumerTarget;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.RejectionDetails;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.settings.options.LinkQueueFilter;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The queue's side of a link consumer. It numbers the dispatched messages, journals the numbers once per iteration and
+ * passes the messages to the connection, in order, when the numbers are durable.
+ */
+@LoopOwned
+public final class LinkConsumer {
+
+    /**
+     * The connection's side.
+     *
+     * @param node this broker's node ID
+     * @param skipped the messages that the peer refused on this connection; accessed only on the queue's loop
+     */
+    public record Client(
+            ConnectionIdentity connection,
+            Loop loop,
+            LinkConsumerTarget target,
+            String node,
+            LongHashSet skipped,
+            Runnable onClosed) {}
+
+    /** One iteration's deliveries and responses. */
+    private static final class OutputBatch {
+        final List<Runnable> items = new ArrayList<>();
+        boolean awaitsJournal;
+        boolean sendable;
+    }
+
+    private final QueueLinks links;
+    private final OutboundSequence sequence;
+    private final LinkConsumerSpec spec;
+    private final Client client;
+    private final Loop loop;
+    private final ForwardingRule rule;
+    private final QueueConsumer consumer;
+    private final Set<ForwardedDelivery> unsettled = new LinkedHashSet<>();
+    private final ArrayDeque<OutputBatch> output = new ArrayDeque<>(2);
+    private ConsumerHandle.PauseReason pause = ConsumerHandle.PauseReason.NONE;
+    private @Nullable OutputBatch current;
+    private boolean sending;
+    private boolean resolved;
+    private boolean closed;
+
+    LinkConsumer(QueueLinks links, OutboundSequence sequence, LinkConsumerSpec spec, Client client) {
+        this.links = links;
+        this.sequence = sequence;
+        this.spec = spec;
+        this.client = client;
+        this.loop = links.queue().loop();
+        this.rule = new ForwardingRule(
+                links, spec, client.node, client.skipped,
+                () -> loop.send(client.loop, client.target::onExcludedByPath));
+        this.consumer = new QueueLoopTarget(this::onDispatched, this::revoke)
+                .newConsumer(links.queue(), "link " + spec.link(), spec.filter(), client.connection);
+        consumer.setLinkRule(rule);
+        applyPause();
+    }
+
+    public QueueConsumer consumer() {
+        return consumer;
+    }
+
+    /** See {@link io.sluicemq.api.link.LinkConsumerHandle#resolve}; returns the error, or null. */
+    public @Nullable BrokerError resolve(long mark) {
+        if (closed || resolved) {
+            return new BrokerError.Unavailable("the link consumer is already " + (closed ? "cancelled" : "resolved"));
+        }
+        String conflict = sequence.resolve(spec.peerNode(), mark);
+        if (conflict != null) {
+            return new BrokerError.Unavailable(conflict);
+        }
+        resolved = true;
+        pause(pause);
+        return null;
+    }
+
+    public void pause(ConsumerHandle.PauseReason reason) {
+        pause = reason;
+        applyPause();
+        links.dispatcher().reoffer(consumer);
+    }
+
+    private void applyPause() {
+        boolean waits = spec.numbered() && !resolved;
+        consumer.pause(waits ? ConsumerHandle.PauseReason.REQUESTED : pause);
+    }
+
+    public void demand(boolean active) {
+        rule.setSources(active ? spec.sources() : List.of());
+        links.rescan();
+    }
+
+    /** See {@link io.sluicemq.api.link.LinkConsumerHandle#holdTopics}. */
+    public void holdTopics(List<String> patterns) {
+        if (rule.held() == null) {
+            rule.setHeld(new HeldTopics(links.queue(), consumer));
+        }
+        requireNonNull(rule.held()).replace(patterns);
+        links.dispatcher().reoffer(consumer);
+    }
+
+    void rescan() {
+        if (rule.excludedByPath()) {
+            rule.setExcludedByPath(false);
+            consumer.cursor().reset();
+            links.queue().consumers().offer(consumer);
+        }
+    }
+
+    private void onDispatched(QueueEntry entry) {
+        long bytes = (long) entry.queuedMessage().headerBytes() + entry.queuedMessage().bodyBytes();
+        LinkQueueFilter filter = links.queue().options().filter() instanceof LinkQueueFilter own ? own : null;
+        List<String> topics = filter == null ? List.of() : filter.topicsOf(entry.queuedMessage());
+        if (topics == null && requireNonNull(filter).excludes(entry.queuedMessage())) {
+            withhold(entry, () -> entry.settle(Outcome.FILTERED));
+            return;
+        }
+        if (topics == null || bytes > spec.maxMessageBytes()) {
+            List<DeadLetterEvent> deaths = entry.queuedMessage().deaths();
+            String reason = topics == null
+                    ? "a message for '" + entry.queuedMessage().address() + "' no longer has a route to a linked topic"
+                    : "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes()
+                            + " bytes";
+            withhold(entry, () -> refuse(entry, deaths, reason));
+            return;
+        }
+        long number = spec.numbered() && entry.isJournaled() ? sequence.number(entry) : 0;
+        ForwardedDelivery delivery =
+                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry), topics);
+        entry.releaseMessage();
+        unsettled.add(delivery);
+        afterDeliveries(() -> {
+            if (!closed) {
+                delivery.setSent(true);
+                loop.send(client.loop, () -> client.target.deliver(delivery));
+            }
+        });
+        if (number != 0 || entry.isJournaled() && links.queue().journal().isReplicated()) {
+            requireNonNull(current).awaitsJournal = true;
+        }
+    }
+
+    /** Settles a message without numbering it. It uses the window meanwhile, which bounds the work per iteration. */
+    private void withhold(QueueEntry entry, Runnable settle) {
+        consumer.onWithheld();
+        links.queue().consumers().offer(consumer);
+        afterDeliveries(() -> {
+            settle.run();
+            links.dispatcher().onWritten(consumer, entry.windowBytes());
+        });
+    }
+
+    private void refuse(QueueEntry entry, List<DeadLetterEvent> deaths, String reason) {
+        Outcome outcome = refused(entry, deaths, reason);
+        entry.releaseMessage();
+        entry.settle(outcome);
+        if (!closed) {
+            loop.send(client.loop, () -> client.target.onMessageRefused(reason, outcome == Outcome.REJECTED));
+        }
+    }
+
+    /** Runs {@code task} after the messages dispatched so far were passed to the connection. */
+    public void afterDeliveries(Runnable task) {
+        if (current == null) {
+            current = new OutputBatch();
+            output.add(current);
+            loop.atIterationEnd(this::flush);
+        }
+        current.items.add(task);
+    }
+
+    private void flush() {
+        OutputBatch batch = requireNonNull(current);
+        current = null;
+        sequence.flush();
+        if (batch.awaitsJournal) {
+            // If a crash lost the number of a sent message, recovery would make the message ready again.
+            links.queue().journal().whenDurable(() -> send(batch));
+        } else {
+            send(batch);
+        }
+    }
+
+    private void send(OutputBatch batch) {
+        batch.sendable = true;
+        if (sending) {
+            return;
+        }
+        sending = true;
+        try {
+            while (!output.isEmpty() && output.peek().sendable) {
+                output.poll().items.forEach(Runnable::run);
+            }
+        } finally {
+            sending = false;
+        }
+    }
+
+    void onSettled(ForwardedDelivery delivery, Outcome outcome, @Nullable Completion completion) {
+        if (unsettled.remove(delivery) && settleNumber(delivery, outcome)) {
+            if (!outcome.isFinal()) {
+                sequence.flush();
+            }
+            delivery.entry().settle(queueOutcome(delivery, outcome), completion);
+        } else if (completion != null) {
+            completion.succeed(loop);
+        }
+    }
+
+    /** Returns false if the message is now in doubt. */
+    private boolean settleNumber(ForwardedDelivery delivery, Outcome outcome) {
+        if (delivery.number() == 0 || outcome.isFinal()) {
+            return true;
+        }
+        if (outcome == Outcome.REQUEUED) {
+            sequence.addInDoubt(delivery.number(), delivery.entry());
+            return false;
+        }
+        sequence.release(delivery.number());
+        return true;
+    }
+
+    private Outcome queueOutcome(ForwardedDelivery delivery, Outcome outcome) {
+        QueueEntry entry = delivery.entry();
+        if (outcome == Outcome.REQUEUED) {
+            entry.markRedelivered();
+        }
+        return switch (outcome) {
+            case ACCEPTED, SENT, MOVED, DELETED, FILTERED -> outcome;
+            case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
+            case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE ->
+                refused(entry, delivery.deaths(), delivery.refusal());
+            case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
+        };
+    }
+
+    /** A message that dead-lettering has already led back to this queue is skipped, or it would circulate forever. */
+    private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, @Nullable String refusal) {
+        DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
+        boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
+        if (cycle || links.queue().options().deadLetterExchange() == null) {
+            return skip(entry);
+        }
+        entry.setRejection(RejectionDetails.of(refusal));
+        return Outcome.REJECTED;
+    }
+
+    private Outcome skip(QueueEntry entry) {
+        rule.skip(entry);
+        return Outcome.RELEASED;
+    }
+
+    void forEachNumbered(Consumer<LinkRecord.NumberedPosition> out) {
+        for (ForwardedDelivery delivery : unsettled) {
+            if (delivery.number() != 0) {
+                out.accept(new LinkRecord.NumberedPosition(delivery.number(), delivery.entry().position()));
+            }
+        }
+    }
+
+    /** Cancels the consumer on the broker's initiative. */
+    void revoke(String reason) {
+        if (close()) {
+            loop.send(client.loop, () -> client.target.onCancelled(reason));
+        }
+    }
+
+    /** Cancels the consumer; returns false if it was already cancelled. */
+    public boolean close() {
+        if (closed) {
+            return false;
+        }
+        closed = true;
+        loop.send(client.loop, client.onClosed);
+        List<QueueEntry> requeued = new ArrayList<>();
+        for (ForwardedDelivery delivery : unsettled) {
+            if (settleNumber(delivery, delivery.sent() ? Outcome.REQUEUED : Outcome.RELEASED)) {
+                if (delivery.sent()) {
+                    delivery.entry().markRedelivered();
+                }
+                requeued.add(delivery.entry());
+            }
+        }
+        unsettled.clear();
+        sequence.flush();
+        sequence.setConsumer(null);
+        sequence.removeIfIdle();
+        links.queue().cancel(consumer);
+        requeued.forEach(entry -> entry.settle(Outcome.RELEASED));
+        return true;
+    }
+
+    /** See {@link io.sluicemq.api.link.LinkConsumerHandle#finish}. */
+    public void finish(Consumer<Boolean> done) {
+        close();
+        boolean idle = !links.sequences().containsKey(spec.link());
+        links.queue().journal().whenDurable(() -> done.accept(idle));
+    }
+}

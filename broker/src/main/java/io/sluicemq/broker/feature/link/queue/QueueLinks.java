@@ -1,0 +1,140 @@
+package io.sluicemq.broker.feature.link.queue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.link.InDoubtMessages;
+import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.queue.checkpoint.RecoveredTransfers;
+import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/** A queue's outbound transfer sequences and demand watches. A queue that no link uses has no instance. */
+@LoopOwned
+public final class QueueLinks {
+
+    private final QueueState queue;
+    private final Dispatcher dispatcher;
+
+    /** The sequences that have a consumer or in-doubt messages, by link. */
+    private final Map<String, OutboundSequence> sequences = new LinkedHashMap<>(2);
+
+    /** The last sequence number. All sequences share it, so an idle sequence needs no state. */
+    private long lastNumber;
+
+    private final DemandTracker demand;
+
+    public QueueLinks(QueueState queue, Dispatcher dispatcher) {
+        this.queue = queue;
+        this.dispatcher = dispatcher;
+        this.demand = new DemandTracker(this);
+    }
+
+    QueueState queue() {
+        return queue;
+    }
+
+    Dispatcher dispatcher() {
+        return dispatcher;
+    }
+
+    Map<String, OutboundSequence> sequences() {
+        return sequences;
+    }
+
+    long lastNumber() {
+        return lastNumber;
+    }
+
+    void setLastNumber(long lastNumber) {
+        this.lastNumber = lastNumber;
+    }
+
+    long nextNumber() {
+        return ++lastNumber;
+    }
+
+    public DemandTracker demand() {
+        return demand;
+    }
+
+    /** Creates a link's consumer and cancels its predecessor. The caller subscribes it to the queue. */
+    public LinkConsumer open(LinkConsumerSpec spec, LinkConsumer.Client client) {
+        OutboundSequence previous = sequences.get(spec.link());
+        if (previous != null && previous.consumer() != null) {
+            previous.consumer().revoke("a newer connection of the link took over queue '" + queue.name() + "'");
+        }
+        OutboundSequence sequence = sequence(spec.link(), spec.peerNode());
+        LinkConsumer consumer = new LinkConsumer(this, sequence, spec, client);
+        sequence.setConsumer(consumer);
+        return consumer;
+    }
+
+    private OutboundSequence sequence(String link, String peerNode) {
+        return sequences.computeIfAbsent(link, name -> new OutboundSequence(this, name, peerNode));
+    }
+
+    /** Offers links the messages that were kept for a consumer which may no longer take them. */
+    public void rescan() {
+        for (OutboundSequence sequence : sequences.values()) {
+            if (sequence.consumer() != null) {
+                sequence.consumer().rescan();
+            }
+        }
+        if (!queue.isRemoved()) {
+            dispatcher.dispatch();
+        }
+    }
+
+    /** Reports the in-doubt messages, and requeues those that {@code release} selects. */
+    public void inDoubt(Predicate<InDoubtMessages> release, Consumer<InDoubtMessages> out) {
+        for (OutboundSequence sequence : List.copyOf(sequences.values())) {
+            if (sequence.hasInDoubt()) {
+                InDoubtMessages messages = sequence.describe();
+                out.accept(messages);
+                if (release.test(messages)) {
+                    sequence.releaseInDoubt();
+                }
+            }
+        }
+    }
+
+    /** Called after the queue was deleted and its consumers were cancelled. */
+    public void onRemoved() {
+        List.copyOf(sequences.values()).forEach(OutboundSequence::releaseInDoubt);
+        demand.onRemoved();
+    }
+
+    /** Reports the numbered messages for a checkpoint. */
+    public void snapshot(Consumer<LinkRecord.Transfers> out) {
+        sequences.values().forEach(sequence -> sequence.snapshot(out));
+    }
+
+    /** Turns the recovered in-doubt messages into unacknowledged ones, without reading them. */
+    public void restore(RecoveredTransfers transfers, QueuePager pager) {
+        lastNumber = transfers.lastNumber();
+        QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {})
+                .newConsumer(queue, "in-doubt", null, ConnectionIdentity.named("link"));
+        holder.end();
+        for (int level = 0; level < queue.ready().levels() && !transfers.isEmpty(); level++) {
+            for (var each : queue.ready().findRecovered(level, position -> transfers.at(position) != null).entrySet()) {
+                dispatcher.deliverPaged(pager.extract(level, each.getKey(), each.getValue()), holder);
+            }
+        }
+    }
+
+    private void hold(RecoveredTransfers transfers, QueueEntry entry) {
+        RecoveredTransfers.InDoubt transfer = requireNonNull(transfers.at(entry.position()));
+        sequence(transfer.link(), transfer.peerNode()).addInDoubt(transfer.number(), entry);
+    }
+}

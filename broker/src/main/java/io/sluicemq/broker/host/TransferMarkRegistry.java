@@ -1,0 +1,197 @@
+package io.sluicemq.broker.host;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopStorage;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
+import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** The high-water marks of a virtual host's inbound transfer sequences. Owned by the host's home loop. */
+@LoopOwned
+public final class TransferMarkRegistry implements HostExtension {
+
+    /** The memory that one user's marks may use: about 20,000 sequences. */
+    public static final long MAX_BYTES_PER_USER = 8 << 20;
+
+    private static final int OVERHEAD_BYTES = 256;
+
+    /** The one link that may write to a sequence. */
+    public interface Receiver {
+        Loop loop();
+
+        /** Stops storing messages, and runs {@code then} once the stored ones are durable. Called on its own loop. */
+        void handOver(Runnable then);
+    }
+
+    private static final class SequenceState {
+        /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
+        final SnapshotRef<LinkRecord.Mark> mark;
+
+        @Nullable
+        Receiver receiver;
+
+        SequenceState(LinkRecord.Mark mark) {
+            this.mark = new SnapshotRef<>(mark);
+        }
+    }
+
+    private final VirtualHost host;
+    private final Map<String, SequenceState> sequences = new LinkedHashMap<>();
+    private final Map<String, Long> bytesByUser = new HashMap<>();
+
+    public TransferMarkRegistry(VirtualHost host) {
+        this.host = host;
+    }
+
+    @Override
+    public void restore(JournalReplayer state, List<QueueProxy> queues) {
+        state.extension(LinkReplayer.class).marks(host.name()).forEach(this::add);
+    }
+
+    /** Adds a mark without journaling it. */
+    private void add(LinkRecord.Mark mark) {
+        sequences.put(mark.sequence(), new SequenceState(mark));
+        // A full topology budget must not keep in-doubt messages from being resolved.
+        host.topology().budget().shareOfUser(mark.user()).acquire(sizeBytes(mark.sequence()));
+        bytesByUser.merge(mark.user(), sizeBytes(mark.sequence()), Long::sum);
+    }
+
+    private static long sizeBytes(String sequence) {
+        return OVERHEAD_BYTES + 2L * sequence.length();
+    }
+
+    /**
+     * Makes {@code receiver} the sequence's writer, and responds when the mark is final and durable. Another user's sequence
+     * is refused unless that user is {@code revoked}; a separate mark per user would cause duplicates after a rename.
+     */
+    public void open(
+            String name,
+            String user,
+            Predicate<String> revoked,
+            Receiver receiver,
+            CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
+        LoopStorage storage = host.home().storage();
+LoopMetrics metrics = host.home().metrics();
+        if (host.isDeleted()) {
+            response.failed(storage.loop(), host.notFound());
+            return;
+        }
+        if (!sequences.containsKey(name)) {
+
+            if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
+                metrics.limitExceeded(
+                        "transfer sequences of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
+                response.failed(
+                        storage.loop(),
+                        new BrokerError.LimitReached("bytes of transfer sequences", user, host.name(), MAX_BYTES_PER_USER));
+                return;
+            }
+            LinkRecord.Mark mark = new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
+            if (storage.reserve().tryAcquire(host.holder().user(user),
+                    () -> mark.encode().length) instanceof BrokerError error) {
+                response.failed(storage.loop(), error);
+                return;
+            }
+            add(mark);
+            append(mark);
+        }
+        SequenceState sequence = requireNonNull(sequences.get(name));
+        String owner = sequence.mark.get().user();
+        if (!owner.equals(user) && !revoked.test(owner)) {
+            String reason =
+                    "the link's transfer sequence belongs to another user; log in as the previous user, or remove its"
+                            + " 'link: true' on the receiving broker";
+            response.failed(
+                    storage.loop(),
+                    new BrokerError.AccessRefused(user, BrokerError.Kind.QUEUE, name, host.name(), reason));
+            return;
+        }
+        Receiver previous = sequence.receiver;
+        sequence.receiver = receiver;
+        Runnable respond = () -> {
+            setOwner(sequence, user);
+            storage.whenDurable(() -> response.done(storage.loop(), sequence.mark));
+        };
+        if (previous == null) {
+            respond.run();
+        } else {
+            // A message that the previous receiver stored after the mark was read would be sent again.
+            storage.loop().send(previous.loop(),
+                    () -> previous.handOver(() -> previous.loop().send(storage.loop(), respond)));
+        }
+    }
+
+    /** Call only while no receiver can raise the mark. */
+    private void setOwner(SequenceState sequence, String user) {
+        LinkRecord.Mark old = sequence.mark.get();
+        if (!old.user().equals(user) && !host.isDeleted()) {
+            releaseQuota(old);
+            bytesByUser.merge(user, sizeBytes(old.sequence()), Long::sum);
+            host.topology().budget().shareOfUser(user).acquire(sizeBytes(old.sequence()));
+            var owned = new LinkRecord.Mark(old.sequenceId(), old.highWaterMark(), old.host(), old.sequence(), user);
+            sequence.mark.publish(owned);
+            append(owned);
+        }
+    }
+
+    private void releaseQuota(LinkRecord.Mark mark) {
+        bytesByUser.merge(mark.user(), -sizeBytes(mark.sequence()), Long::sum);
+        bytesByUser.remove(mark.user(), 0L);
+        host.topology().budget().shareOfUser(mark.user()).release(sizeBytes(mark.sequence()));
+    }
+
+    /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
+    public void close(String name, @Nullable Receiver receiver, boolean forget) {
+        SequenceState sequence = sequences.get(name);
+        if (sequence == null || sequence.receiver != receiver) {
+            return;
+        }
+        sequence.receiver = null;
+        LinkRecord.Mark mark = sequence.mark.get();
+        if (forget || mark.highWaterMark() == 0) {
+            sequences.remove(name);
+            releaseQuota(mark);
+            append(new LinkRecord.MarkForgotten(mark.sequenceId()));
+        }
+    }
+
+    /** Removes a sequence of a deleted virtual host, even if its receiver has not closed yet. */
+    private void forget(String name) {
+        if (sequences.get(name) instanceof SequenceState sequence) {
+            close(name, sequence.receiver, true);
+        }
+    }
+
+    private void append(LinkRecord record) {
+        host.home().storage().journal().append(record);
+    }
+
+    @Override
+    public void checkpoint(CheckpointSink out) {
+        records().forEach(mark -> out.add(CheckpointChunkType.LINK, mark.encode()));
+    }
+
+    @Override
+    public CompletableFuture<?> delete() {
+        return VirtualHostDeletion.forEach(host.home().loop(), this::records, mark -> forget(mark.sequence()));
+    }
+
+    private List<LinkRecord.Mark> records() {
+        return sequences.values().stream().map(sequence -> sequence.mark.get()).toList();
+    }
+}

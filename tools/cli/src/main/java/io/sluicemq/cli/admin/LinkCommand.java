@@ -1,0 +1,54 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.CommandGroup;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.List;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+/** {@code sluicemq link}: acts on a bridge or federation. */
+@Command(
+        name = "link",
+        description = "Act on a bridge or federation.",
+        subcommands = LinkCommand.Release.class,
+        footer = {"", "'sluicemq get links' shows the state of each link.", "", "  sluicemq link release to-b"})
+public final class LinkCommand extends CommandGroup {
+
+    @Command(
+            name = "release",
+            description = "Make the in-doubt messages of a link ready again.",
+            footer = {
+                "",
+                "The other broker may already have these messages, so consumers can receive them twice. Use this",
+                "command only if that broker will not return: a reconnect resolves them without duplicates.",
+                "",
+                "  sluicemq link release to-b"
+            })
+    static final class Release extends BrokerCommand {
+
+        @Parameters(paramLabel = "NAME", description = "Name of the bridge or federation.")
+        private String name;
+
+        @Mixin
+        private OutputFormatOption output;
+
+        @Override
+        public Integer call() {
+            return broker.run(this::release);
+        }
+
+        private int release(HttpApiClient api) {
+            long released =
+                    api.post(api.pathInHost("links", name, "release"), JsonYamlCodec.object()).path("released")
+                            .asLong();
+            JsonNode response = JsonYamlCodec.object().put("released", released);
+            String count = UnitFormat.count(released, "in-doubt message");
+            output.print(response, () -> List.of("Released " + count + "."));
+            return 0;
+        }
+    }
+}
