@@ -1,9 +1,9 @@
 package io.sluicemq.api.link;
 
-import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.WildcardPattern;
 import java.util.Objects;
@@ -47,24 +47,9 @@ public record LinkQueueSpec(
                 : null;
     }
 
-    /** Returns the name of the temporary destination that a message is addressed to, or null. */
-    public static @Nullable String replyAddressOf(Message message) {
-        return replyAddressOf(message.exchange(), message.routingKey());
-    }
-
-    /** Judges by the form of the name, which is all that is known of another broker's destination. */
-    public static @Nullable String replyAddressOf(String exchange, String key) {
-        if (!exchange.isEmpty()) {
-            return exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) ? exchange : null;
-        }
-        boolean temporary = key.startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
-                || key.startsWith(ConsumerOperations.ReplyAddress.PREFIX);
-        return temporary ? key : null;
-    }
-
     /** Returns the topic under which a reply is held back. It is a hash, because a name may contain wildcards. */
     public static String replyTopic(Message reply) {
-        return replyTopic(replyAddressOf(reply));
+        return replyTopic(TemporaryNames.destinationOf(reply));
     }
 
     /** Returns the topic of the replies to a temporary destination. */
@@ -115,6 +100,6 @@ public record LinkQueueSpec(
         if (peerNode != null && message.path().contains(peerNode)) {
             return false;
         }
-        return isForReplies() ? replyAddressOf(message) != null : message.path().size() < maxHops;
+        return isForReplies() ? TemporaryNames.destinationOf(message) != null : message.path().size() < maxHops;
     }
 }

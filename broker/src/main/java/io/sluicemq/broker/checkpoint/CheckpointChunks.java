@@ -43,8 +43,8 @@ public final class CheckpointChunks {
         }
         if (queue.persistence().needsTombstone()) {
             out.accept(chunk(queue.persistence().tombstone()));
-        } else if (queue.hasLinks()) {
-            queue.links().snapshot(transfers -> out.accept(chunk(CheckpointChunkType.LINK, transfers.encode())));
+        } else {
+            queue.persistence().checkpointObservers((type, record) -> out.accept(chunk(type, record)));
         }
         return snapshot;
     }

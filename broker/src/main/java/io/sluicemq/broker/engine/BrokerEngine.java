@@ -37,8 +37,8 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.feature.link.HostLinks;
 import io.sluicemq.broker.feature.link.InDoubtQuery;
-import io.sluicemq.broker.feature.link.LinkQueueRegistry;
 import io.sluicemq.broker.feature.move.HostImport;
 import io.sluicemq.broker.feature.move.HostMoves;
 import io.sluicemq.broker.feature.move.HostPlacement;
@@ -489,7 +489,7 @@ public final class BrokerEngine implements LinkBroker {
 
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
-        hosts.values().forEach(host -> host.change(loop, _ -> host.extension(LinkQueueRegistry.class)
+        hosts.values().forEach(host -> host.change(loop, _ -> HostLinks.of(host)
                 .retire(queue -> !host.freeze().isFrozen() && obsolete.test(host.name(), queue))));
     }
 

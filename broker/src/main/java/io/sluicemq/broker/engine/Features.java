@@ -3,7 +3,8 @@ package io.sluicemq.broker.engine;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.broker.feature.history.HistoryEventFormat;
 import io.sluicemq.broker.feature.history.HistoryStreams;
-import io.sluicemq.broker.feature.link.LinkQueueRegistry;
+import io.sluicemq.broker.feature.link.HostLinks;
+import io.sluicemq.broker.feature.link.LinkReplayer;
 import io.sluicemq.broker.feature.move.HostPlacement;
 import io.sluicemq.broker.feature.move.PlacementReplayer;
 import io.sluicemq.broker.feature.mqttsession.ClientSessionRegistry;
@@ -12,8 +13,6 @@ import io.sluicemq.broker.feature.mqttsession.SessionQueueStore;
 import io.sluicemq.broker.feature.mqttsession.SessionReplayer;
 import io.sluicemq.broker.feature.stream.StreamStorage;
 import io.sluicemq.broker.host.HostExtension;
-import io.sluicemq.broker.host.LinkReplayer;
-import io.sluicemq.broker.host.TransferMarkRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.TopologyRecord.HostPlaced;
 import io.sluicemq.broker.queue.QueueStorage;
@@ -60,8 +59,7 @@ public final class Features {
         return List.of(
                 new HostPlacement(host, placed), new ClientSessionRegistry(host,
                         sessions),
-                new TransferMarkRegistry(host),
-                new LinkQueueRegistry(host),
+                new HostLinks(host),
                 new HistoryStreams(host));
     }
 }

@@ -82,7 +82,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             @Nullable Producer producer) {
         long own = positionOf(message, position);
         BrokerError error = null;
-        if (completion instanceof ExactlyOnceCompletion link && link.isPromised()) {
+        if (completion instanceof ExactlyOnceCompletion promised && promised.isPromised()) {
             queue.enqueuePromised(List.of(new PromisedMessage(message, own, portion)), reserved);
         } else if (bypassesLengthLimit(completion)) {
             queue.enqueueIgnoringLengthLimit(List.of(new PromisedMessage(message, own, portion)), reserved);

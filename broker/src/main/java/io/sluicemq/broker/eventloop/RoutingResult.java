@@ -13,8 +13,8 @@ import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
+import io.sluicemq.broker.routing.RouteFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
-import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -133,10 +133,10 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             QueueProxy target = targets[i];
             if (target.queue().options().accepts(properties, publisher)
                     && BindingFilter.anyAccepts(filters.get(target), properties)
-                    && !crossesWith(target, matching, count)) {
+                    && !isCovered(target, matching, count)) {
                 matching[count++] = target;
-                if (target.queue().options().filter() instanceof LinkQueueFilter link) {
-                    link.recordTopics(message);
+                if (target.queue().options().filter() instanceof RouteFilter filter) {
+                    filter.onRouted(message);
                 }
             }
         }
@@ -159,7 +159,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         QueueProxy[] all = Arrays.copyOf(targets, size() + other.size());
         int count = size();
         for (QueueProxy target : other.targets) {
-            if (!present.contains(target) && !crossesWith(target, all, count)) {
+            if (!present.contains(target) && !isCovered(target, all, count)) {
                 all[count++] = target;
             }
         }
@@ -180,11 +180,11 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         }
     }
 
-    /** Whether one of the first {@code count} queues already takes the message across the target's link. */
-    private static boolean crossesWith(QueueProxy target, QueueProxy[] chosen, int count) {
-        if (target.queue().options().filter() instanceof LinkQueueFilter link) {
+    /** Whether one of the first {@code count} queues already takes the message in place of the target. */
+    private static boolean isCovered(QueueProxy target, QueueProxy[] chosen, int count) {
+        if (target.queue().options().filter() instanceof RouteFilter filter) {
             for (int i = 0; i < count; i++) {
-                if (link.isCoveredBy(chosen[i].queue().options().filter())) {
+                if (filter.isCoveredBy(chosen[i].queue().options().filter())) {
                     return true;
                 }
             }

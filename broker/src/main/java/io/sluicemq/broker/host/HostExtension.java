@@ -1,13 +1,18 @@
 package io.sluicemq.broker.host;
 
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecordReplayer;
+import io.sluicemq.broker.routing.RouteFilter;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +33,11 @@ public interface HostExtension {
 
         /** The session is closing, and has yet to close its producers and consumers. */
         default void close() {}
+
+        /** Returns whether the session opens a channel even if the connection memory is used up. */
+        default boolean needsEveryChannel() {
+            return false;
+        }
     }
 
     /** Receives the records of a checkpoint. */
@@ -38,6 +48,14 @@ public interface HostExtension {
 
     /** Restores a recovered or imported host, before any loop uses it. Runs on the thread that builds the host. */
     default void restore(JournalReplayer state, List<QueueProxy> queues) {}
+
+    /** Returns the filter that replaces the selector of a recovered queue, or null. Precedes {@link #restore}. */
+    default @Nullable RouteFilter filterOf(QueueSpec queue) {
+        return null;
+    }
+
+    /** Restores its state in a recovered queue. Runs on the queue's loop, in the task that restores the messages. */
+    default void restoreQueue(Queue queue, RecoveredMessages messages) {}
 
     /** Follows {@link #restore}, once the journal accepts records and the queues have been told to start. */
     default void onRecovered() {}
@@ -76,6 +94,11 @@ public interface HostExtension {
      * the session's loop, when the session first asks for {@link BrokerSession#extension}.
      */
     default @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
+        return null;
+    }
+
+    /** Returns the route towards a temporary destination of another node, or null. May be called on any loop. */
+    default @Nullable RoutingResult findRemoteRoute(String name) {
         return null;
     }
 }

@@ -16,7 +16,6 @@ import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.XaRecord;
@@ -148,8 +147,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void recordTransfers(LinkRecord.Transfers transfers) {
-        storage.journal().append(transfers);
+    public void appendRecord(int type, byte[] record) {
+        storage.journal().appendRecord(type, record);
     }
 
     @Override

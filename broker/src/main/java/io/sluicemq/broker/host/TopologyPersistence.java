@@ -15,6 +15,7 @@ import io.sluicemq.broker.journal.TopologyRecord.Bound;
 import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Binding;
@@ -129,12 +130,12 @@ public final class TopologyPersistence {
         }
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
-            proxy.home().loop().execute(() -> proxy.restore(each.messages()));
+            restoreMessages(proxy, each.messages());
         }
         for (RecoveredQueue each : recovered.tombstones()) {
             QueueProxy proxy = writer.recreate(each);
             restored.add(proxy);
-            proxy.home().loop().execute(() -> proxy.restore(each.messages()));
+            restoreMessages(proxy, each.messages());
         }
         int exchangeCount = exchanges;
         int bindingCount = bindings;
@@ -145,5 +146,12 @@ public final class TopologyPersistence {
             host.slowConsumerSettings().restored(published.get());
         });
         return restored;
+    }
+
+    private void restoreMessages(QueueProxy proxy, RecoveredMessages messages) {
+        proxy.home().loop().execute(() -> {
+            proxy.restore(messages);
+            host.extensions().forEach(each -> each.restoreQueue(proxy.queue(), messages));
+        });
     }
 }

@@ -34,6 +34,7 @@ import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.RouteFilter;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
@@ -564,6 +565,11 @@ public final class TopologyWriter {
         throw new IllegalStateException("routing table did not add the new " + added + ": " + outcome);
     }
 
+    /** Returns a user's share of the topology memory. */
+    public Share shareOfUser(String user) {
+        return budget.shareOfUser(user);
+    }
+
     TopologyRecord declared(QueueProxy proxy) {
         return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
                 proxy.ownership());
@@ -581,7 +587,9 @@ public final class TopologyWriter {
 
     QueueProxy recreate(RecoveredQueue each) {
         LoopContext context = nextContext();
-        QueueOptions options = each.optionsWith(host.filters());
+        RouteFilter filter = host.extensions().stream().map(extension -> extension.filterOf(each.spec()))
+                .filter(Objects::nonNull).findFirst().orElse(null);
+        QueueOptions options = each.optionsWith(host.filters(), filter);
         CapacityAccount account = host.newAccount(each.spec(), context.loop());
         Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account,
                 holderOf(each.declaredBy(), each.spec())),

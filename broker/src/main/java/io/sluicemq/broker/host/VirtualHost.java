@@ -7,6 +7,7 @@ import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -20,6 +21,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.flow.credit.CreditRegistry;
 import io.sluicemq.broker.queue.Queue;
@@ -73,7 +75,7 @@ public final class VirtualHost implements RoutingView {
     private final UUID secret;
     private final HostFreeze freeze = new HostFreeze(this);
     private @Nullable CompletableFuture<Void> deletion;
-    private final ReplyRoutes replyRoutes;
+    private final String nameSuffix;
     private final XaBranchRegistry xa;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
     private final TopologyWriter topology;
@@ -131,7 +133,7 @@ public final class VirtualHost implements RoutingView {
         this.holder = Holder.virtualHost(name);
         this.secret = secret;
         this.nodeId = publicId(secret) + ":" + name;
-        this.replyRoutes = new ReplyRoutes(this);
+        this.nameSuffix = nameSuffix(nodeId());
         this.home = home;
         topologyListeners.add(events);
         this.xa = new XaBranchRegistry(name, home, contexts, share(Resource.XA_MEMORY), queueIds::getAndIncrement);
@@ -204,7 +206,7 @@ public final class VirtualHost implements RoutingView {
         resumeChanges(); // they now fail without waiting for the journal
     }
 
-    BrokerError notFound() {
+    public BrokerError notFound() {
         return new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name);
     }
 
@@ -292,8 +294,34 @@ public final class VirtualHost implements RoutingView {
         return xa;
     }
 
-    public ReplyRoutes replyRoutes() {
-        return replyRoutes;
+    /** Returns the end of every name that this host generates, which tells other nodes where the resource is. */
+    public String nameSuffix() {
+        return nameSuffix;
+    }
+
+    /** Returns the {@link #nameSuffix()} of a node. It has the same length for every node. */
+    public static String nameSuffix(String nodeId) {
+        UUID hash = UUID.nameUUIDFromBytes(nodeId.getBytes(StandardCharsets.UTF_8));
+        return "-" + HexFormat.of().toHexDigits(hash.getLeastSignificantBits());
+    }
+
+    /**
+     * Returns whether a message would be a reply for which this broker has no queue or exchange: the requester is gone,
+     * is on another node, or uses direct reply-to. Such a message must not be routed by the routing table.
+     */
+    public boolean isReplyWithoutResource(String exchange, String key) {
+        return TemporaryNames.destinationOf(exchange, key) != null
+                && (exchange.isEmpty() ? table().queue(key) == null : table().exchange(exchange) == null);
+    }
+
+    /** See {@link HostExtension#findRemoteRoute}. */
+    public @Nullable RoutingResult findRemoteRoute(@Nullable String name) {
+        for (int i = 0; name != null && i < extensions.size(); i++) {
+            if (extensions.get(i).findRemoteRoute(name) instanceof RoutingResult route) {
+                return route;
+            }
+        }
+        return null;
     }
 
     /** Sets the extensions, and the storage of each kind of queue. Call once, before the host is used. */
@@ -757,6 +785,6 @@ public final class VirtualHost implements RoutingView {
 
     /** Generates an unguessable name. */
     public String newName() {
-        return config.names().get() + replyRoutes.ownSuffix();
+        return config.names().get() + nameSuffix;
     }
 }

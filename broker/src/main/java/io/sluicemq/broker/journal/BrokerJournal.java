@@ -690,9 +690,9 @@ public final class BrokerJournal implements JournalListener {
         append(new EncodedRecord(JournalRecordType.DUPLICATE_IDS, payload.flip()));
     }
 
-    /** Appends a link record, buffering it if there is no capacity. */
-    public void append(LinkRecord record) {
-        append(new EncodedRecord(JournalRecordType.LINK, record.encode()));
+    /** Appends a feature's record of a {@link JournalRecordType}, buffering it if there is no capacity. */
+    public void appendRecord(int type, byte[] record) {
+        append(new EncodedRecord(type, record));
     }
 
     /** Appends an XA record, buffering it if there is no capacity. */

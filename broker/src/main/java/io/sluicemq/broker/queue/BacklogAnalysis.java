@@ -158,7 +158,7 @@ public final class BacklogAnalysis {
     }
 
     private @Nullable Finding withoutConsumers() {
-        List<QueueConsumer> links = queue.consumers().all().stream().filter(each -> each.linkRule() != null).toList();
+        List<QueueConsumer> links = queue.consumers().all().stream().filter(QueueConsumer::forwards).toList();
         if (!links.isEmpty() || !queue.kind().has(QueueKind.Rule.SUBSCRIBER)) {
             return change.removed() > 0 && !isBehind()
                     ? null

@@ -18,7 +18,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.resource.Holder;
-import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
@@ -134,11 +133,11 @@ public final class Queue implements MessageContainer {
     }
 
     /** Returns the observer of a class, which the factory creates if the queue has none yet. */
-    public <T extends MessageObserver> T observe(Class<T> type, Function<QueueState, T> factory) {
+    public <T extends MessageObserver> T observe(Class<T> type, Function<QueueParts, T> factory) {
         parts.loop().assertCurrent();
         T observer = observer(type);
         if (observer == null) {
-            observer = factory.apply(parts);
+            observer = factory.apply(new QueueParts(parts));
             parts.addObserver(observer);
         }
         return observer;
@@ -549,17 +548,5 @@ public final class Queue implements MessageContainer {
             parts.setPrepared(new PreparedMessages(parts));
         }
         return requireNonNull(parts.prepared());
-    }
-
-    public boolean hasLinks() {
-        return parts.links() != null;
-    }
-
-    public QueueLinks links() {
-        parts.loop().assertCurrent();
-        if (parts.links() == null) {
-            parts.setLinks(new QueueLinks(parts, parts.dispatcher()));
-        }
-        return requireNonNull(parts.links());
     }
 }

@@ -150,9 +150,7 @@ public final class QueueConsumerOperations {
             queue.remove();
             return;
         }
-        if (queue.links() != null) {
-            queue.links().rescan();
-        }
+        queue.observers().onConsumerEnded();
         queue.expiryTimer().restart();
         queue.dispatcher().dispatch();
     }
@@ -204,8 +202,8 @@ public final class QueueConsumerOperations {
      */
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
-        if (queue.links() != null && consumer.isLocal()) {
-            queue.links().demand().onDrain();
+        if (consumer.isLocal()) {
+            queue.observers().onDrain();
         }
         if (consumer.prefetchWindow() != null) {
             consumer.prefetchWindow().admitOneMore(); // the client would conclude that the queue is empty
@@ -292,8 +290,8 @@ public final class QueueConsumerOperations {
             ifEmpty.run();
             return;
         }
-        if (queue.links() != null && !receiver.isAdmin()) {
-            queue.links().demand().onGet();
+        if (!receiver.isAdmin()) {
+            queue.observers().onGet();
         }
         queue.dispatcher().get(receiver, ifEmpty);
     }

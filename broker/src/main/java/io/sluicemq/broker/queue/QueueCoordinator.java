@@ -15,7 +15,6 @@ import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.metrics.QueueCounters;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent;
@@ -71,9 +70,6 @@ final class QueueCoordinator extends QueueState {
     private final EnqueueHandler enqueueHandler;
     /** Null unless this is a last-value queue. */
     private final @Nullable LastValueIndex lastValues;
-
-    /** Null until a link to another broker uses the queue. */
-    private @Nullable QueueLinks links;
 
     /** Null until an XA branch uses the queue. */
     private @Nullable PreparedMessages prepared;
@@ -177,15 +173,6 @@ final class QueueCoordinator extends QueueState {
     @Nullable
     LastValueIndex lastValues() {
         return lastValues;
-    }
-
-    @Nullable
-    QueueLinks links() {
-        return links;
-    }
-
-    void setLinks(@Nullable QueueLinks links) {
-        this.links = links;
     }
 
     @Nullable
@@ -394,17 +381,11 @@ final class QueueCoordinator extends QueueState {
             lastValues.onLengthChanged();
         }
         observers().onDemandChanged();
-        if (links != null) {
-            links.demand().onChanged();
-        }
     }
 
     @Override
     public void onDispatched(QueueEntry entry) {
         consumerTimeouts.onDispatched(entry);
-        if (links != null) {
-            links.demand().onDispatched(entry);
-        }
     }
 
     /** Empties the queue at once. The messages release their memory and records in slices. */
@@ -475,8 +456,5 @@ final class QueueCoordinator extends QueueState {
         }
         dispatcher.onQueueDeleted(facade.spec());
         observers().onQueueDeleted();
-        if (links != null) {
-            links.onRemoved();
-        }
     }
 }

@@ -10,7 +10,7 @@ import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import org.jspecify.annotations.Nullable;
 
-/** The parts of a queue on which a {@link QueueStorage} builds its store. */
+/** The parts of a queue on which a feature builds a store or an observer. */
 public final class QueueParts {
     private final QueueCoordinator queue;
 

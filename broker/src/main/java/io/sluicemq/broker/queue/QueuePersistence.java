@@ -17,6 +17,7 @@ import io.sluicemq.broker.queue.index.StoredIndex;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -74,8 +75,8 @@ public final class QueuePersistence {
         queue.store().restore(messages);
         List<ScheduledMessage> scheduled = new ArrayList<>();
         for (ScheduledMessage entry : messages.scheduled()) {
-            // A link finds its in-doubt messages among the ready ones.
-            if (messages.transfers() != null && messages.transfers().at(entry.location()) != null) {
+            // A feature finds the deliveries that it keeps among the ready messages.
+            if (messages.deliveries() != null && messages.deliveries().positions().contains(entry.location())) {
                 queue.pager().appendScheduled(entry);
                 queue.pending().onAdded(entry.bodyBytes(), entry.expiresAtMillis());
             } else {
@@ -93,9 +94,6 @@ public final class QueuePersistence {
         queue.rates().countRecovered((long) queue.ready().size() + queue.scheduled().size());
         if (!messages.holds().byBranch().isEmpty()) {
             queue.facade().prepared().restore(messages.holds());
-        }
-        if (messages.transfers() != null) {
-            queue.facade().links().restore(messages.transfers(), queue.pager());
         }
     }
 
@@ -197,5 +195,10 @@ public final class QueuePersistence {
 
     boolean isRecoveredAsDeleted() {
         return recoveredAsDeleted;
+    }
+
+    /** See {@link io.sluicemq.broker.queue.entry.MessageObserver#checkpoint}. */
+    public void checkpointObservers(BiConsumer<Byte, byte[]> out) {
+        queue.observers().checkpoint(out);
     }
 }

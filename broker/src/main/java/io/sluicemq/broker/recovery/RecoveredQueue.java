@@ -16,10 +16,16 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
     /** Selectors are parsed later, when the queue is created and the parser is available. */
     static final Function<String, @Nullable MessageFilter> NO_FILTER_YET = text -> null;
 
-    /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
-    public QueueOptions optionsWith(@Nullable Function<String, @Nullable MessageFilter> filters) {
+    /**
+     * @param own replaces the queue's selector, unless it is null
+     * @throws IllegalArgumentException if the queue's selector cannot be parsed
+     */
+    public QueueOptions optionsWith(@Nullable Function<String, @Nullable MessageFilter> filters,
+            @Nullable MessageFilter own) {
         try {
-            return QueueOptions.parse(spec, host, SelectorTooComplexException.ignoredBy(filters));
+            return own != null
+                    ? QueueOptions.parseWithFilter(spec, host, own)
+                    : QueueOptions.parse(spec, host, SelectorTooComplexException.ignoredBy(filters));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalArgumentException(
                     "recovered queue '" + spec.name() + "' has unsupported arguments: " + e.error(), e);

@@ -25,9 +25,9 @@ import io.sluicemq.broker.flow.credit.CreditReservation;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector;
 import io.sluicemq.broker.flow.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.journal.TransferSource;
+import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.broker.resource.memory.InputBudget;
@@ -344,7 +344,7 @@ final class PublishHandler {
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
     private long append(RoutedPublish publish, @Nullable QueueProxy tap) {
         Completion completion = publish.completion();
-        TransferSource sequence = completion instanceof ExactlyOnceCompletion link ? link.sequence() : null;
+        TransferSource sequence = completion instanceof ExactlyOnceCompletion once ? once.sequence() : null;
         long[] queueIds = RecordReference.queueIds(publish.route().journaledIds(publish.message().durable()), tap);
         long position = storage.journal().append(publish.message(), queueIds, sequence);
         if (position != BrokerJournal.NONE && completion != null) {
@@ -389,8 +389,8 @@ final class PublishHandler {
         Message message = publish.message();
         RoutingResult route = publish.route();
         Completion completion = publish.completion();
-        if (completion instanceof ExactlyOnceCompletion link) {
-            link.onStored(route.size());
+        if (completion instanceof ExactlyOnceCompletion once) {
+            once.onStored(route.size());
         }
         if (position == BrokerJournal.NONE) {
             // Set the timestamp only now, so that time spent blocked does not count against consumers.

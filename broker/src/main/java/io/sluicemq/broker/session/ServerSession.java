@@ -9,11 +9,11 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
@@ -33,8 +33,8 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.feature.link.LinkSession;
 import io.sluicemq.broker.host.HostExtension;
+import io.sluicemq.broker.host.QueueOwner;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.host.address.SessionAddressOperations;
 import io.sluicemq.broker.observe.metrics.ProtocolCounters;
@@ -57,7 +57,7 @@ import org.jspecify.annotations.Nullable;
  * requests. Owned by the connection's loop.
  */
 @LoopOwned
-public final class ServerSession implements LinkSession, UnsentMessageBudget.Receiver {
+public final class ServerSession implements BrokerSession, QueueOwner, UnsentMessageBudget.Receiver {
 
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
@@ -156,7 +156,6 @@ public final class ServerSession implements LinkSession, UnsentMessageBudget.Rec
         return context;
     }
 
-    @Override
     public VirtualHost host() {
         return host;
     }
@@ -231,8 +230,8 @@ public final class ServerSession implements LinkSession, UnsentMessageBudget.Rec
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
         }
-        if (parts.stream().anyMatch(LinkOperations.class::isInstance)) {
-            // A refusal would close the connection of all linked queues. The new channel's links are refused instead.
+        if (parts.stream().anyMatch(HostExtension.SessionPart::needsEveryChannel)) {
+            // A refusal would close the connection. The new channel's producers and consumers are refused instead.
             budget.adjust(SessionBudget.CHANNEL_BYTES);
         } else if (budget.reserve(SessionBudget.CHANNEL_BYTES) instanceof BrokerError refusal) {
             quota.release(1);
@@ -323,13 +322,11 @@ public final class ServerSession implements LinkSession, UnsentMessageBudget.Rec
     }
 
     /** Returns null if the user may read the queue or the session is closed. */
-    @Override
     public BrokerError.@Nullable AccessRefused checkRead(String queue) {
         return closed ? null : authorizer.authorize(QueueOperation.CONSUME, queue);
     }
 
     /** Returns why the user cannot perform an operation on a queue, or null. */
-    @Override
     public @Nullable BrokerError check(QueueOperation operation, String queue) {
         return authorizer.check(operation, queue);
     }
@@ -484,7 +481,6 @@ public final class ServerSession implements LinkSession, UnsentMessageBudget.Rec
         return spec.user();
     }
 
-    @Override
     public String user() {
         return spec.user().name();
     }

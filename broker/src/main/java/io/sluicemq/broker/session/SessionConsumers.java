@@ -299,7 +299,7 @@ public final class SessionConsumers implements ConsumerOperations {
 
     @Override
     public void findReplyAddress(String name, Callback<Boolean> callback) {
-        if (host.replyRoutes().find(name) != null) {
+        if (host.findRemoteRoute(name) != null) {
             callback.onSuccess(true);
             return;
         }

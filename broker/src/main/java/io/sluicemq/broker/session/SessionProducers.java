@@ -5,7 +5,6 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
-import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.BodyStore;
@@ -15,6 +14,7 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.PendingPublishResult;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
@@ -22,6 +22,7 @@ import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -32,7 +33,6 @@ import io.sluicemq.broker.eventloop.LoopTasks;
 import io.sluicemq.broker.eventloop.PublishObserver;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.feature.link.LinkSession;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.PublishDeferrer;
@@ -62,7 +62,7 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements LinkSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
+        implements ProducerOperations, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Client {
 
     private static final int CONGESTED_READ_BYTES = 4096;
 
@@ -250,7 +250,7 @@ public final class SessionProducers
                         : authorizer.publishTo(exchange, routingKey);
     }
 
-    @Override
+    /** Returns whether a message is addressed to a temporary destination, which need not be on this broker. */
     public boolean isReply(Message message) {
         return message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty()
                 && isReply(message.exchange(), message.routingKey());
@@ -258,7 +258,7 @@ public final class SessionProducers
 
     private boolean isReply(String exchange, String key) {
         return Authorizer.acceptsReplies(host.table(), exchange, key)
-                || host.replyRoutes().isReplyWithoutResource(exchange, key);
+                || host.isReplyWithoutResource(exchange, key);
     }
 
     @Override
@@ -266,7 +266,7 @@ public final class SessionProducers
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         if (exchange == null) {
             boolean remote =
-                    name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && host.replyRoutes().find(name) != null;
+                    name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && host.findRemoteRoute(name) != null;
             return remote ? null : PublishRefusal.NO_EXCHANGE;
         }
         return exchange.isInternal() ? PublishRefusal.INTERNAL_EXCHANGE : null;
@@ -410,7 +410,7 @@ public final class SessionProducers
         // A divert's copy must not keep a reply from crossing its link.
         if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE
                 || !host.rules().diverts().isEmpty() && isReply(message))
-                && host.replyRoutes().find(LinkQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
+                && host.findRemoteRoute(TemporaryNames.destinationOf(message)) instanceof RoutingResult remote) {
             result = remote;
         }
         if (!(result instanceof RoutingResult route)) {
@@ -471,7 +471,7 @@ public final class SessionProducers
         return route;
     }
 
-    @Override
+    /** Returns the queues that any of a message's copies reaches, or a refusal if every copy is refused. */
     public PublishResult routeAll(List<Message> copies) {
         PublishResult refusal = PublishRefusal.NO_ACCESS;
         Map<MessageProperties, RoutingResult> routes = new LinkedHashMap<>();
@@ -541,7 +541,7 @@ public final class SessionProducers
     public boolean isDirectReply(Message message) {
         return message.exchange().isEmpty()
                 && message.routingKey().startsWith(ReplyAddress.PREFIX)
-                && host.replyRoutes().find(message.routingKey()) == null;
+                && host.findRemoteRoute(message.routingKey()) == null;
     }
 
     @Override
@@ -661,7 +661,7 @@ public final class SessionProducers
         return host.config().maxTransactionBytes();
     }
 
-    @Override
+    /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
     public void publishRouted(
             Message message,
             RoutingResult route,

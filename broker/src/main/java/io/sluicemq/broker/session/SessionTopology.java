@@ -90,12 +90,12 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public boolean mayInspectQueue(String name) {
-        return authorizer.mayInspectQueue(name) || host.replyRoutes().isReplyWithoutResource("", name);
+        return authorizer.mayInspectQueue(name) || host.isReplyWithoutResource("", name);
     }
 
     @Override
     public boolean mayInspectExchange(String name) {
-        return authorizer.mayInspectExchange(name) || host.replyRoutes().isReplyWithoutResource(name, "");
+        return authorizer.mayInspectExchange(name) || host.isReplyWithoutResource(name, "");
     }
 
     @Override
@@ -389,7 +389,7 @@ public final class SessionTopology implements TopologyOperations {
     @Override
     public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
         // Without this, the owner of a temporary queue that is already deleted would be refused.
-        boolean gone = host.replyRoutes().isReplyWithoutResource("", name);
+        boolean gone = host.isReplyWithoutResource("", name);
         if (rejectIf(gone ? host.noQueue(name) : authorizer.check(QueueOperation.DELETE, name), callback)) {
             return;
         }

@@ -11,7 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import io.sluicemq.broker.host.TransferMarkRegistry;
+import io.sluicemq.broker.feature.link.TransferMarkRegistry;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressPolicy;
 import io.sluicemq.broker.settings.AddressRule;

@@ -14,6 +14,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
@@ -87,7 +88,7 @@ class LinkDemandTest {
         client.declares("other", Map.of());
         client.declares("q-subscription", Map.of("x-topic", "t"));
         assertThat(watch.queues).containsOnlyKeys("q", "q2");
-        assertThat(broker.queue("other").hasLinks()).isFalse();
+        assertThat(QueueLinks.existsFor(broker.queue("other"))).isFalse();
 
         client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         client.does(watch.watch::close);

@@ -35,9 +35,8 @@ class PublishPathRulesTest {
     void shouldStartEveryPublishWithAnAuthorizedRoute() {
         assertThat(usersOf(BROKER + "session.RoutedPublish", "<init>"))
                 .containsOnly("SessionProducers.onRouted", "SessionProducers.publishRouted", "Request.store");
-        assertThat(usersOf(BROKER + "session.SessionProducers", "publishRouted")).isEmpty();
         ArchitectureRules
-                .onlyFrom(BROKER + "feature.link.LinkSession$Producers", "publishRouted",
+                .onlyFrom(BROKER + "session.SessionProducers", "publishRouted",
                         BROKER + "feature.link.SequenceReceiver")
                 .check(ProductionCode.CLASSES);
         assertThat(usersOf(BROKER + "transaction.LocalTransaction", "enqueue"))

@@ -11,6 +11,7 @@ import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.TopicPatternSet;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -46,7 +47,7 @@ final class FullSubscriptions {
     }
 
     private final Map<PublishRateLimit, RateHold> rateHolds = new LinkedHashMap<>(0);
-    private final LinkSession session;
+    private final ServerSession session;
     private final VirtualHost host;
     private final LinkQueueSpec spec;
     private final long maxExcessMessages;
@@ -55,7 +56,7 @@ final class FullSubscriptions {
     private final TopologyRescan rescan;
     private final Map<CapacityAccount, Hold> holds = new LinkedHashMap<>();
 
-    FullSubscriptions(LinkSession session, LinkQueueSpec spec, int maxInTransit, Runnable onChanged) {
+    FullSubscriptions(ServerSession session, LinkQueueSpec spec, int maxInTransit, Runnable onChanged) {
         this.session = session;
         this.host = session.host();
         this.spec = spec;

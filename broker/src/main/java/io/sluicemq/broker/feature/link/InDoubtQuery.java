@@ -4,6 +4,7 @@ import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,8 +28,8 @@ public record InDoubtQuery(
         }
         LoopContext context = contexts.get(index);
         here.send(context.loop(), () -> {
-            for (Queue queue : context.queues().all().stream().filter(Queue::hasLinks).toList()) {
-                queue.links().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
+            for (Queue queue : context.queues().all().stream().filter(QueueLinks::existsFor).toList()) {
+                QueueLinks.of(queue).inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
             }
             visit(context.loop(), index + 1, found);
         });

@@ -54,7 +54,7 @@ final class InterestWatch implements LinkOperations.Watch, SessionLinkOperations
 
     @Override
     public void close() {
-        links.resources().remove(this);
+        links.onClosed(this);
         loop.send(host.home().loop(), rescan::stop);
     }
 
@@ -70,7 +70,7 @@ final class InterestWatch implements LinkOperations.Watch, SessionLinkOperations
             reported = found;
             List<LinkInterest> interests = List.copyOf(found.values());
             host.home().loop().send(loop, () -> {
-                if (links.resources().contains(this)) {
+                if (links.isOpen(this)) {
                     listener.accept(interests);
                 }
             });
@@ -83,7 +83,7 @@ final class InterestWatch implements LinkOperations.Watch, SessionLinkOperations
             rescan.stop(); // every other node is at least one hop away already
             return 0;
         }
-        List<LinkInterest> nodes = host.replyRoutes().nodes();
+        List<LinkInterest> nodes = HostLinks.of(host).replyRoutes().nodes();
         nodes.forEach(node -> add(found, node, node.key()));
         return nodes.size();
     }

@@ -12,6 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.queue.LinkConsumer;
+import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.queue.Queue;
 import java.util.List;
 import java.util.function.Consumer;
@@ -43,7 +44,7 @@ final class LinkConsumerProxy implements LinkConsumerHandle, SessionLinkOperatio
 
     void open(Callback<LinkConsumerHandle> callback) {
         SessionLinkOperations.LinkedQueue key = new SessionLinkOperations.LinkedQueue(proxy, spec.link());
-        Runnable onClosed = () -> links.resources().remove(this);
+        Runnable onClosed = () -> links.onClosed(this);
         LinkConsumer.Client client =
                 new LinkConsumer.Client(links.session(), loop, target, links.nodeId(), links.skipped(key), onClosed);
         CrossLoopCallback<LinkConsumerHandle> response = new CrossLoopCallback<>(loop, callback);
@@ -53,7 +54,7 @@ final class LinkConsumerProxy implements LinkConsumerHandle, SessionLinkOperatio
                 response.failed(queue.loop(), links.session().host().noQueue(spec.queue()));
                 return;
             }
-            consumer = queue.links().open(spec, client);
+            consumer = QueueLinks.of(queue).open(spec, client);
             response.complete(queue.loop(), queue.consumers().subscribe(opened().consumer()), this);
             queue.consumers().startDeliveries(opened().consumer());
         });

@@ -15,11 +15,12 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.feature.link.queue.LinkQueueFilter;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.settings.options.LinkQueueFilter;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -42,7 +43,7 @@ final class LinkQueue {
     private final TopologyRescan rescan;
 
     /** The latest session of the link, whose user authorizes the bindings. It may have closed. */
-    private @Nullable LinkSession session;
+    private @Nullable ServerSession session;
 
     private @Nullable LinkQueueSpec spec;
     private List<LinkInterest> interests;
@@ -63,7 +64,7 @@ final class LinkQueue {
                 .toList();
     }
 
-    void update(LinkSession from, LinkQueueSpec next, @Nullable List<LinkInterest> wanted,
+    void update(ServerSession from, LinkQueueSpec next, @Nullable List<LinkInterest> wanted,
             CrossLoopCallback<@Nullable Void> response) {
         // A connection declares the queue before it sends interests, so those of another session are outdated.
         if (session == null || wanted == null && (next.peerNode() != null || !connected)) {
@@ -98,7 +99,7 @@ final class LinkQueue {
                 new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments,
                         QueueKind.LINK);
         try {
-            QueueOptions options = QueueOptions.parse(queue, host.name());
+            QueueOptions options = QueueOptions.parseWithFilter(queue, host.name(), new LinkQueueFilter(spec().link()));
             host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,
                     new CrossLoopCallback<>(loop, callback));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
@@ -141,13 +142,13 @@ final class LinkQueue {
 
     private void routeReplies(QueueProxy queue) {
         if (replyQueue != null && !replyQueue.equals(queue)) {
-            host.replyRoutes().update(replyQueue, List.of());
+            HostLinks.of(host).replyRoutes().update(replyQueue, List.of());
         }
         replyQueue = queue;
         List<LinkInterest> nodes = new ArrayList<>(interests);
         String peerNode = requireNonNull(spec().peerNode());
         nodes.add(new LinkInterest("", peerNode, false, List.of(peerNode)));
-        host.replyRoutes().update(queue, nodes);
+        HostLinks.of(host).replyRoutes().update(queue, nodes);
     }
 
     private Set<Binding> wantedBindings() {
@@ -192,7 +193,7 @@ final class LinkQueue {
     }
 
     /** Drops the transient interests when the link's session ends; returns true if the queue was deleted. */
-    boolean detach(LinkSession ended) {
+    boolean detach(ServerSession ended) {
         if (ended != session) {
             return false;
         }
@@ -228,7 +229,7 @@ final class LinkQueue {
         stopped = true;
         rescan.stop();
         if (replyQueue != null) {
-            host.replyRoutes().update(replyQueue, List.of());
+            HostLinks.of(host).replyRoutes().update(replyQueue, List.of());
         }
     }
 
@@ -237,7 +238,7 @@ final class LinkQueue {
         return requireNonNull(spec);
     }
 
-    private LinkSession session() {
+    private ServerSession session() {
         return requireNonNull(session);
     }
 }

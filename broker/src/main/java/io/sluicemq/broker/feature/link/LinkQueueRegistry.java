@@ -1,15 +1,13 @@
 package io.sluicemq.broker.feature.link;
 
 import io.sluicemq.api.link.LinkInterest;
-import io.sluicemq.api.link.LinkOperations;
 import io.sluicemq.api.link.LinkQueueSpec;
-import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.session.ServerSession;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,21 +17,16 @@ import org.jspecify.annotations.Nullable;
 
 /** A virtual host's queues for the topics and replies of links. Owned by the host's home loop. */
 @LoopOwned
-public final class LinkQueueRegistry implements HostExtension {
+final class LinkQueueRegistry {
 
     private final VirtualHost host;
     private final Map<String, LinkQueue> queues = new HashMap<>();
 
-    public LinkQueueRegistry(VirtualHost host) {
+    LinkQueueRegistry(VirtualHost host) {
         this.host = host;
     }
 
-    @Override
-    public @Nullable SessionPart attach(Class<?> type, BrokerSession session) {
-        return type == LinkOperations.class ? new SessionLinkOperations((LinkSession) session, this) : null;
-    }
-
-    void update(LinkSession session, LinkQueueSpec spec, @Nullable List<LinkInterest> interests,
+    void update(ServerSession session, LinkQueueSpec spec, @Nullable List<LinkInterest> interests,
             CrossLoopCallback<@Nullable Void> done) {
         queues.computeIfAbsent(spec.queue(), name -> new LinkQueue(host, name)).update(session, spec, interests,
                 done);
@@ -46,15 +39,14 @@ public final class LinkQueueRegistry implements HostExtension {
         }
     }
 
-    void detach(LinkSession session, String name) {
+    void detach(ServerSession session, String name) {
         LinkQueue queue = queues.get(name);
         if (queue != null && queue.detach(session)) {
             queues.remove(name);
         }
     }
 
-    /** See {@code LinkBroker.retireLinkQueues}. */
-    public void retire(Predicate<QueueSpec> obsolete) {
+    void retire(Predicate<QueueSpec> obsolete) {
         for (QueueProxy proxy : host.table().queues()) {
             QueueSpec spec = proxy.queue().spec();
             if (LinkQueueSpec.linkOf(spec) != null && !spec.exclusive() && obsolete.test(spec)) {

@@ -10,6 +10,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.feature.link.queue.DemandTracker;
+import io.sluicemq.broker.feature.link.queue.QueueLinks;
 import io.sluicemq.broker.host.TopologyListener;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.queue.Queue;
@@ -83,17 +84,17 @@ final class QueueWatch implements LinkOperations.Watch, SessionLinkOperations.Re
         if (!closed) {
             WatchedQueue watched = new WatchedQueue(proxy);
             queues.put(proxy.queue().name(), watched);
-            proxy.run(loop, () -> proxy.queue().links().demand().add(watched));
+            proxy.run(loop, () -> QueueLinks.of(proxy.queue()).demand().add(watched));
         }
     }
 
     @Override
     public void close() {
         closed = true;
-        links.resources().remove(this);
+        links.onClosed(this);
         loop.send(host.home().loop(), () -> host.topologyListeners().remove(this));
         for (WatchedQueue each : queues.values()) {
-            each.proxy.run(loop, () -> each.proxy.queue().links().demand().remove(each));
+            each.proxy.run(loop, () -> QueueLinks.of(each.proxy.queue()).demand().remove(each));
         }
         queues.clear();
     }

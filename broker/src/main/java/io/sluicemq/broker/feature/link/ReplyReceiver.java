@@ -7,10 +7,12 @@ import io.sluicemq.api.link.InboundSequence;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.TemporaryNames;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.flow.CapacityOverdraft;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class ReplyReceiver implements InboundSequence {
 
-    private final LinkSession session;
+    private final ServerSession session;
 
     private final OverdrawnAccounts accounts;
     /** The {@link LinkQueueSpec#replyTopic} of each overdrawn account. */
@@ -36,7 +38,7 @@ final class ReplyReceiver implements InboundSequence {
     private Runnable onChanged = () -> {};
     private long maxExcessMessages;
 
-    ReplyReceiver(LinkSession session, String link) {
+    ReplyReceiver(ServerSession session, String link) {
         this.session = session;
         this.accounts = new OverdrawnAccounts(session.loop(), "link " + link, account -> {
             overdrawn.remove(account);
@@ -51,7 +53,7 @@ final class ReplyReceiver implements InboundSequence {
         // Otherwise each reconnection would add its replies in transit to the excess.
         session.host().table().queues().stream().map(each -> each.queue().account())
                 .filter(account -> account.isExceeded() && account.limits().policy() == AddressFullPolicy.BLOCK
-                        && LinkQueueSpec.replyAddressOf("", account.name()) != null)
+                        && TemporaryNames.destinationOf("", account.name()) != null)
                 .forEach(account -> hold(account, LinkQueueSpec.replyTopic(account.name())));
     }
 

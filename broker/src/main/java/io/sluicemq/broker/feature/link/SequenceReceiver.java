@@ -21,7 +21,6 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.CapacityOverdraft;
 import io.sluicemq.broker.flow.MulticastAccounts;
 import io.sluicemq.broker.flow.credit.CreditReservation;
-import io.sluicemq.broker.host.TransferMarkRegistry;
 import io.sluicemq.broker.host.VirtualHost;
 import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.journal.LinkRecord;
@@ -33,6 +32,7 @@ import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.routing.MessageHeaderSupplier;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -55,7 +55,7 @@ import org.jspecify.annotations.Nullable;
 final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Receiver, SessionLinkOperations.Resource {
 
     private final SessionLinkOperations links;
-    private final LinkSession session;
+    private final ServerSession session;
     private final VirtualHost host;
     private final Loop loop;
     private final @Nullable String sequence;
@@ -128,8 +128,7 @@ final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Re
         });
         Predicate<String> revoked = links.revokedUsers();
         loop.send(host.home().loop(),
-                () -> host.extension(TransferMarkRegistry.class).open(sequence, session.user(), revoked, this,
-                        response));
+                () -> HostLinks.of(host).marks().open(sequence, session.user(), revoked, this, response));
     }
 
     @Override
@@ -255,14 +254,14 @@ final class SequenceReceiver implements InboundSequence, TransferMarkRegistry.Re
     public void close(boolean forgetMark) {
         if (!closed) {
             closed = true;
-            links.resources().remove(this);
+            links.onClosed(this);
             if (full != null) {
                 full.close();
             }
             stop("the link was closed", () -> {
                 if (sequence != null) {
                     loop.send(host.home().loop(),
-                            () -> host.extension(TransferMarkRegistry.class).close(sequence, this, forgetMark));
+                            () -> HostLinks.of(host).marks().close(sequence, this, forgetMark));
                 }
             });
         }

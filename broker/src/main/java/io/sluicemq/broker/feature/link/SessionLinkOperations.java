@@ -18,6 +18,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.session.ServerSession;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens one session's watches, link consumers and inbound transfer sequences, and closes them with the session. */
 @LoopOwned
-public final class SessionLinkOperations implements LinkOperations, HostExtension.SessionPart {
+final class SessionLinkOperations implements LinkOperations, HostExtension.SessionPart {
 
     /** Names are stored in journal records. */
     private static final int MAX_NAME_LENGTH = 1024;
@@ -44,7 +45,7 @@ public final class SessionLinkOperations implements LinkOperations, HostExtensio
 
     record LinkedQueue(QueueProxy queue, String link) {}
 
-    private final LinkSession session;
+    private final ServerSession session;
     private final Set<Resource> resources = new LinkedHashSet<>();
     private Predicate<String> revokedUsers = user -> false;
 
@@ -58,17 +59,21 @@ public final class SessionLinkOperations implements LinkOperations, HostExtensio
     /** The link queues that this session has declared. Their bindings are authorized instead of their consumer. */
     private final Set<String> ownQueues = new LinkedHashSet<>();
 
-    public SessionLinkOperations(LinkSession session, LinkQueueRegistry registry) {
+    SessionLinkOperations(ServerSession session, LinkQueueRegistry registry) {
         this.session = session;
         this.registry = registry;
     }
 
-    LinkSession session() {
+    ServerSession session() {
         return session;
     }
 
-    Set<Resource> resources() {
-        return resources;
+    boolean isOpen(Resource resource) {
+        return resources.contains(resource);
+    }
+
+    void onClosed(Resource resource) {
+        resources.remove(resource);
     }
 
     Predicate<String> revokedUsers() {
@@ -184,6 +189,12 @@ public final class SessionLinkOperations implements LinkOperations, HostExtensio
                     "characters in a transfer sequence name", session.user(), session.virtualHost(), MAX_NAME_LENGTH));
             return false;
         }
+        return true;
+    }
+
+    /** All linked queues share the connection, which a refused channel would close. */
+    @Override
+    public boolean needsEveryChannel() {
         return true;
     }
 

@@ -131,7 +131,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public String temporaryTopicName(String id) {
-        return TopologyOperations.TEMPORARY_TOPIC_PREFIX + id + host.replyRoutes().ownSuffix();
+        return TopologyOperations.TEMPORARY_TOPIC_PREFIX + id + host.nameSuffix();
     }
 
     @Override
@@ -272,7 +272,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public boolean isRemote(String name) {
-        return host.replyRoutes().find(name) != null;
+        return host.findRemoteRoute(name) != null;
     }
 
     @Override
@@ -295,7 +295,7 @@ public final class SessionAddressOperations implements AddressOperations {
 
     @Override
     public String nodeSuffix() {
-        return host.replyRoutes().ownSuffix();
+        return host.nameSuffix();
     }
 
     @Override

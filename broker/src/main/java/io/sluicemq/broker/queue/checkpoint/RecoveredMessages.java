@@ -8,7 +8,6 @@ import io.sluicemq.base.SteadyClock;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.IndexBlock;
@@ -56,7 +55,7 @@ public class RecoveredMessages {
     private final LongHashSet possibleDuplicates = new LongHashSet();
     private Map<Long, Integer> failed = new HashMap<>();
     private long deliveredUpTo = QueueEntry.NOT_JOURNALED;
-    private @Nullable RecoveredTransfers transfers;
+    private @Nullable RecoveredDeliveries deliveries;
     private Map<Long, MessageCapacityCharge> charges = Map.of();
     private final Map<Long, DeadLetterMark> deadLetterMarks = new HashMap<>(0);
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
@@ -159,8 +158,8 @@ public class RecoveredMessages {
 
     public void onRemoved(long position) {
         removed.add(position);
-        if (transfers != null) {
-            transfers.onRemoved(position);
+        if (deliveries != null) {
+            deliveries.onRemoved(position);
         }
     }
 
@@ -296,7 +295,7 @@ public class RecoveredMessages {
         }
         PositionSet needed = new PositionSet();
         Stream.of(possibleDuplicates, unindexedPositions(), deadLetterMarks.keySet(), holds.acknowledged().keySet(),
-                transfers == null ? Set.<Long>of() : transfers.positions())
+                deliveries == null ? Set.<Long>of() : deliveries.positions())
                 .forEach(positions -> positions.forEach(position -> needed.add(finalPosition(position, moves))));
         blocks.apply(new RecoveredBlocks.Replay() {
             @Override
@@ -399,12 +398,11 @@ public class RecoveredMessages {
     /** Applies removals and moves and drops duplicates. {@code moves} is negative for an unmoved record. */
     public void finish(LongUnaryOperator moves, boolean anyMoves, RecordRetainer out) {
         if (queueDeleted) {
-            transfers = null;
+            deliveries = null;
             holds.byBranch().clear();
-        } else if (transfers != null) {
-            transfers.finish(position -> finalPosition(position, moves));
-            RecoveredTransfers inDoubt = transfers;
-            markDue(moves, position -> inDoubt.at(position) != null);
+        } else if (deliveries != null) {
+            deliveries.finish(position -> finalPosition(position, moves));
+            markDue(moves, deliveries.positions()::contains);
         }
         if (!holds.byBranch().isEmpty()) {
             holds.finish(position -> finalPosition(position, moves));
@@ -599,23 +597,20 @@ public class RecoveredMessages {
         return count;
     }
 
-    public void onTransfers(LinkRecord.Transfers record) {
-        if (transfers == null) {
-            transfers = new RecoveredTransfers();
-        }
-        transfers.apply(record);
+    public void setDeliveries(RecoveredDeliveries kept) {
+        deliveries = kept;
     }
 
-    /** Returns null if no link has numbered a message. */
-    public @Nullable RecoveredTransfers transfers() {
-        return transfers;
+    /** Returns null unless a feature has set them, and for a deleted queue. */
+    public @Nullable RecoveredDeliveries deliveries() {
+        return deliveries;
     }
 
     public RecoveredHolds holds() {
         return holds;
     }
 
-    /** A scheduled message that was sent to a link or a consumer was already due. */
+    /** A scheduled message that was delivered was already due. */
     private void markDue(LongUnaryOperator moves, LongPredicate sent) {
         List<ScheduledMessage> unsent = new ArrayList<>();
         for (ScheduledMessage each : scheduled) {

@@ -49,7 +49,7 @@ final class IdleConsumers {
 
     void add(QueueConsumer consumer) {
         awake.add(consumer);
-        if (consumer.linkRule() == null) { // a link moves its own cursor
+        if (!consumer.forwards()) { // a forwarder moves its own cursor
             index = index.with(consumer, consumer.spec().filter());
         }
     }

@@ -2,7 +2,6 @@ package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.IndexBlockStore;
@@ -90,7 +89,8 @@ public interface QueueJournal {
         void onComplete(int messages, @Nullable IOException failure);
     }
 
-    void recordTransfers(LinkRecord.Transfers transfers);
+    /** Appends a feature's record of a {@link io.sluicemq.broker.journal.JournalRecordType}. */
+    void appendRecord(int type, byte[] record);
 
     void recordXa(XaRecord record);
 

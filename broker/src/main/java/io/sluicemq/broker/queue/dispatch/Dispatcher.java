@@ -183,7 +183,7 @@ public final class Dispatcher {
             }
             return;
         }
-        if (!filters && !(consumer.linkRule() == null ? consumer.canReceive(entry) : consumer.matches(entry))) {
+        if (!filters && !consumer.canReceive(entry)) {
             queue.consumers().startScanning(consumer);
             return;
         }

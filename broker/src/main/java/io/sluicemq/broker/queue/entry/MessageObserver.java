@@ -4,6 +4,7 @@ import io.sluicemq.api.message.HistoryId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.settings.AddressSettings;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,18 @@ public interface MessageObserver {
 
     /** Called when the ready messages or the capacity of the consumers may have changed. */
     default void onDemandChanged() {}
+
+    /** Called when a client asks for a single message. */
+    default void onGet() {}
+
+    /** Called when a local consumer asks for the available messages and gives up the rest of its credit. */
+    default void onDrain() {}
+
+    /** Called when a consumer has ended and the queue remains. Unlike the other methods, it may dispatch. */
+    default void onConsumerEnded() {}
+
+    /** Passes the type and record of each chunk that the observer adds to the queue's part of a checkpoint. */
+    default void checkpoint(BiConsumer<Byte, byte[]> out) {}
 
     /** Called when the queue has been deleted and its consumers have ended. */
     default void onQueueDeleted() {}

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.settings.AddressSettings;
 import java.util.Arrays;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The observers of one queue, in the order in which they were added. Without any, a call only checks a length. */
@@ -107,6 +108,34 @@ public final class MessageObservers implements MessageObserver {
     public void onDemandChanged() {
         for (MessageObserver each : all) {
             each.onDemandChanged();
+        }
+    }
+
+    @Override
+    public void onGet() {
+        for (MessageObserver each : all) {
+            each.onGet();
+        }
+    }
+
+    @Override
+    public void onDrain() {
+        for (MessageObserver each : all) {
+            each.onDrain();
+        }
+    }
+
+    @Override
+    public void onConsumerEnded() {
+        for (MessageObserver each : all) {
+            each.onConsumerEnded();
+        }
+    }
+
+    @Override
+    public void checkpoint(BiConsumer<Byte, byte[]> out) {
+        for (MessageObserver each : all) {
+            each.checkpoint(out);
         }
     }
 

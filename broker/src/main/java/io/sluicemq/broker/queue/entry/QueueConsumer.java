@@ -14,14 +14,13 @@ import io.sluicemq.broker.routing.matching.SearchKey;
 import io.sluicemq.broker.settings.options.ArgumentValidator;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The queue-side state of a consumer, owned by the queue's loop. It can take a message while it is not paused, has
  * credit (prefetch, shared credit and delivery limit) and its window of unwritten bytes is open.
  */
-public final class QueueConsumer {
+public class QueueConsumer {
 
     /** The session that accounts for a consumer. Both methods run on the client's loop, at most once. */
     public interface Owner {
@@ -132,13 +131,7 @@ public final class QueueConsumer {
     /** Null unless its address limits the prefetch. */
     private @Nullable PrefetchWindow prefetchWindow;
 
-    /** Selects the messages that a link to another broker may take; null for any other consumer. */
-    private @Nullable Predicate<QueueEntry> linkRule;
-
-    /** The matching work that {@link #linkRule} needed for the latest message. */
-    private long linkRuleCost;
-
-    /** Whether its queue's store, its constraint or its link rule keeps it from taking the head of the queue. */
+    /** Whether its queue's store, or a message that it cannot receive, keeps it from taking the head of the queue. */
     private boolean scans;
 
     /** @param client the identity of its connection */
@@ -263,18 +256,6 @@ public final class QueueConsumer {
         this.prefetchWindow = prefetchWindow;
     }
 
-    public @Nullable Predicate<QueueEntry> linkRule() {
-        return linkRule;
-    }
-
-    public void setLinkRule(@Nullable Predicate<QueueEntry> linkRule) {
-        this.linkRule = linkRule;
-    }
-
-    public void setLinkRuleCost(long linkRuleCost) {
-        this.linkRuleCost = linkRuleCost;
-    }
-
     public boolean scans() {
         return scans;
     }
@@ -343,7 +324,7 @@ public final class QueueConsumer {
     }
 
     /** Returns whether deliveries count as accepted when sent. */
-    public boolean isPresettled() {
+    public final boolean isPresettled() {
         return spec.settled() || spec.browseOnly();
     }
 
@@ -377,7 +358,7 @@ public final class QueueConsumer {
     /** Names the consumer and its connection in a message history. */
     public String label() {
         if (label == null) {
-            String prefix = linkRule != null ? "" : "consumer ";
+            String prefix = forwards() ? "" : "consumer ";
             label = (spec.tag().isEmpty() ? "" : prefix + LogSanitizer.sanitize(spec.tag(), 80) + " on ")
                     + client.label();
         }
@@ -427,7 +408,6 @@ public final class QueueConsumer {
     /** Returns the work of {@link #matches}, in units of {@link MessageFilter#cost}. */
     public long matchCost(QueueEntry entry) {
         return (spec.filter() == null ? 0 : spec.filter().cost(entry.queuedMessage()))
-                + linkRuleCost
                 + (constraint == null ? 0 : constraint.cost(entry.queuedMessage()));
     }
 
@@ -452,8 +432,7 @@ public final class QueueConsumer {
         return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
                 && (spec.filter() == null || spec.filter().matches(entry.owner().propertiesOf(message)))
                 && !entry.isRefusedBy(this)
-                && canReceive(entry)
-                && (linkRule == null || linkRule.test(entry));
+                && canReceive(entry);
     }
 
     /** Returns whether its scan continues after a read or in a later loop iteration. */
@@ -683,9 +662,17 @@ public final class QueueConsumer {
         return delivered >= limit;
     }
 
-    /** Returns whether it consumes on this broker, being neither a browser nor a link. */
+    /**
+     * Returns whether it passes its messages on to the consumers of another broker. Such a subclass chooses them in
+     * {@link #canReceive}, and may move its own cursor.
+     */
+    public boolean forwards() {
+        return false;
+    }
+
+    /** Returns whether it consumes on this broker, being neither a browser nor a forwarder. */
     public boolean isLocal() {
-        return linkRule == null && !browses();
+        return !forwards() && !browses();
     }
 
     /** Returns how many messages it could take now. The window limits a consumer that has unlimited credit. */
@@ -708,8 +695,8 @@ public final class QueueConsumer {
         delivered--;
     }
 
-    /** Returns the dispatch priority; a link ranks below every priority that a client can request. */
+    /** Returns the dispatch priority; a forwarder ranks below every priority that a client can request. */
     public long rank() {
-        return linkRule == null ? spec.priority() : Long.MIN_VALUE;
+        return forwards() ? Long.MIN_VALUE : spec.priority();
     }
 }

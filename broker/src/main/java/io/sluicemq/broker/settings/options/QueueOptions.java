@@ -1,7 +1,6 @@
 package io.sluicemq.broker.settings.options;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageProperties;
@@ -209,9 +208,13 @@ public record QueueOptions(
     public static QueueOptions parse(QueueSpec spec, String virtualHost, @Nullable Function<String,
             @Nullable MessageFilter> filters)
             throws InvalidQueueArgumentException {
-        MessageFilter linkFilter =
-                LinkQueueSpec.linkOf(spec) instanceof String link ? new LinkQueueFilter(link) : null;
-        return parse(spec, virtualHost, filters, linkFilter, RedeliveryBackoff.UNSET, false, false);
+        return parse(spec, virtualHost, filters, null, RedeliveryBackoff.UNSET, false, false);
+    }
+
+    /** Parses the declaration of a queue whose filter the broker supplies. */
+    public static QueueOptions parseWithFilter(QueueSpec spec, String virtualHost, MessageFilter filter)
+            throws InvalidQueueArgumentException {
+        return parse(spec, virtualHost, null, filter, RedeliveryBackoff.UNSET, false, false);
     }
 
     /** @param filter replaces {@code x-filter}, unless it is null */

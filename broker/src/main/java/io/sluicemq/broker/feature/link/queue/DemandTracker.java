@@ -103,11 +103,11 @@ public final class DemandTracker {
         watches.clear();
     }
 
-    public void onGet() {
+    void onGet() {
         gets.renew();
     }
 
-    public void onDrain() {
+    void onDrain() {
         drains.renew();
     }
 
@@ -115,7 +115,7 @@ public final class DemandTracker {
         return gets.isActive();
     }
 
-    public void onDispatched(QueueEntry entry) {
+    void onDispatched(QueueEntry entry) {
         lastMessageBytes = entry.windowBytes();
         for (int i = 0; i < watches.size(); i++) {
             WatchState watch = watches.get(i);
@@ -126,7 +126,7 @@ public final class DemandTracker {
         onChanged();
     }
 
-    public void onChanged() {
+    void onChanged() {
         if (!scheduled && !watches.isEmpty()) {
             scheduled = true;
             queue.loop().atIterationEnd(this::report);
@@ -159,7 +159,7 @@ public final class DemandTracker {
 
     /** Returns whether a consumer counts for a watch. */
     private static boolean isDemand(QueueConsumer consumer, WatchState watch) {
-        if (consumer.linkRule() == null) {
+        if (!consumer.forwards()) {
             return !consumer.browses();
         }
         for (DemandSource source : sourcesOf(consumer)) {
@@ -171,8 +171,8 @@ public final class DemandTracker {
     }
 
     private static List<DemandSource> sourcesOf(QueueConsumer consumer) {
-        if (consumer.linkRule() instanceof ForwardingRule rule) {
-            return rule.sources();
+        if (consumer instanceof ForwardingConsumer forwarder) {
+            return forwarder.sources();
         }
         MessageFilter filter = consumer.spec().filter();
         return List.of(filter == null ? DemandSource.LOCAL : new DemandSource(filter.text(), List.of()));

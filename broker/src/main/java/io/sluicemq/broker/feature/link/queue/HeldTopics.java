@@ -8,7 +8,6 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.routing.TopicPatternSet;
-import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -39,12 +38,18 @@ final class HeldTopics {
     private final Map<String, long[]> firstHeld = new HashMap<>();
     private final long[] scanned;
     private TopicPatternSet held = new TopicPatternSet();
+    private long latestWork;
 
     HeldTopics(QueueState queue, QueueConsumer consumer) {
         this.queue = queue;
         this.consumer = consumer;
         this.scanned = new long[queue.ready().nextSequences().length];
         consumer.cursor().lowerOnRewind(scanned);
+    }
+
+    /** Returns the work of matching the latest message. */
+    long latestWork() {
+        return latestWork;
     }
 
     /** Returns whether the message must stay in the queue, and if so records its position. */
@@ -75,7 +80,7 @@ final class HeldTopics {
         boolean reply = !queue.options().durable(); // of the link queues, only that for replies is not durable
         String pattern = held.match(reply ? LinkQueueSpec.replyTopic(message) : topic);
         // The cost is known only afterwards, so the scan pays it before the next message.
-        consumer.setLinkRuleCost(held.work());
+        latestWork = held.work();
         return pattern;
     }
 
@@ -91,7 +96,7 @@ final class HeldTopics {
                 || next.stream().mapToLong(String::length).sum() > MAX_CHARS;
         held = new TopicPatternSet();
         (tooLong ? List.of("#") : next).forEach(held::add);
-        consumer.setLinkRuleCost(0);
+        latestWork = 0;
         long[] from = scanned.clone();
         firstHeld.forEach((pattern, first) -> {
             if (!isHeld(pattern)) {

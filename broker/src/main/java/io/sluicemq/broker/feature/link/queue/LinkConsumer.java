@@ -16,7 +16,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -59,8 +58,7 @@ public final class LinkConsumer {
     private final LinkConsumerSpec spec;
     private final Client client;
     private final Loop loop;
-    private final ForwardingRule rule;
-    private final QueueConsumer consumer;
+    private final ForwardingConsumer consumer;
     private final Set<ForwardedDelivery> unsettled = new LinkedHashSet<>();
     private final ArrayDeque<OutputBatch> output = new ArrayDeque<>(2);
     private ConsumerHandle.PauseReason pause = ConsumerHandle.PauseReason.NONE;
@@ -75,12 +73,8 @@ public final class LinkConsumer {
         this.spec = spec;
         this.client = client;
         this.loop = links.queue().loop();
-        this.rule = new ForwardingRule(
-                links, spec, client.node, client.skipped,
-                () -> loop.send(client.loop, client.target::onExcludedByPath));
-        this.consumer = new QueueLoopTarget(this::onDispatched, this::revoke)
-                .newConsumer(links.queue(), "link " + spec.link(), spec.filter(), client.connection);
-        consumer.setLinkRule(rule);
+        this.consumer =
+                new ForwardingConsumer(links, spec, client, new QueueLoopTarget(this::onDispatched, this::revoke));
         applyPause();
     }
 
@@ -114,25 +108,18 @@ public final class LinkConsumer {
     }
 
     public void demand(boolean active) {
-        rule.setSources(active ? spec.sources() : List.of());
+        consumer.setDemand(active);
         links.rescan();
     }
 
     /** See {@link io.sluicemq.api.link.LinkConsumerHandle#holdTopics}. */
     public void holdTopics(List<String> patterns) {
-        if (rule.held() == null) {
-            rule.setHeld(new HeldTopics(links.queue(), consumer));
-        }
-        requireNonNull(rule.held()).replace(patterns);
+        consumer.holdTopics(patterns);
         links.dispatcher().reoffer(consumer);
     }
 
     void rescan() {
-        if (rule.excludedByPath()) {
-            rule.setExcludedByPath(false);
-            consumer.cursor().reset();
-            links.queue().consumers().offer(consumer);
-        }
+        consumer.rescan();
     }
 
     private void onDispatched(QueueEntry entry) {
@@ -154,7 +141,7 @@ public final class LinkConsumer {
         }
         long number = spec.numbered() && entry.isJournaled() ? sequence.number(entry) : 0;
         ForwardedDelivery delivery =
-                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry), topics);
+                new ForwardedDelivery(this, client.loop, entry, number, consumer.nextPath(entry), topics);
         entry.releaseMessage();
         unsettled.add(delivery);
         afterDeliveries(() -> {
@@ -274,7 +261,7 @@ public final class LinkConsumer {
     }
 
     private Outcome skip(QueueEntry entry) {
-        rule.skip(entry);
+        consumer.skip(entry);
         return Outcome.RELEASED;
     }
 
@@ -321,7 +308,7 @@ public final class LinkConsumer {
     /** See {@link io.sluicemq.api.link.LinkConsumerHandle#finish}. */
     public void finish(Consumer<Boolean> done) {
         close();
-        boolean idle = !links.sequences().containsKey(spec.link());
+        boolean idle = !links.hasSequence(spec.link());
         links.queue().journal().whenDurable(() -> done.accept(idle));
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.broker.feature.link.queue;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.LinkRecord.NumberedPosition;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -75,7 +76,7 @@ final class OutboundSequence {
         if (!unrecorded.isEmpty()) {
             List<NumberedPosition> changes = unrecorded;
             unrecorded = new ArrayList<>();
-            toRecords(changes, queue.journal()::recordTransfers);
+            toRecords(changes, each -> queue.journal().appendRecord(JournalRecordType.LINK, each.encode()));
         }
     }
 
@@ -124,7 +125,7 @@ final class OutboundSequence {
             return conflict;
         }
         peerNode = node;
-        links.setLastNumber(Math.max(links.lastNumber(), mark));
+        links.raiseLastNumber(mark);
         settleInDoubt(mark);
         return null;
     }
@@ -161,7 +162,7 @@ final class OutboundSequence {
 
     void removeIfIdle() {
         if (consumer == null && inDoubt.isEmpty()) {
-            links.sequences().remove(link, this);
+            links.remove(link, this);
         }
     }
 }

@@ -6,25 +6,29 @@ import io.sluicemq.api.link.InDoubtMessages;
 import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.journal.LinkRecord;
-import io.sluicemq.broker.queue.checkpoint.RecoveredTransfers;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueParts;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /** A queue's outbound transfer sequences and demand watches. A queue that no link uses has no instance. */
 @LoopOwned
-public final class QueueLinks {
+public final class QueueLinks implements MessageObserver {
 
     private final QueueState queue;
     private final Dispatcher dispatcher;
+    private final QueuePager pager;
 
     /** The sequences that have a consumer or in-doubt messages, by link. */
     private final Map<String, OutboundSequence> sequences = new LinkedHashMap<>(2);
@@ -34,10 +38,20 @@ public final class QueueLinks {
 
     private final DemandTracker demand;
 
-    public QueueLinks(QueueState queue, Dispatcher dispatcher) {
-        this.queue = queue;
-        this.dispatcher = dispatcher;
+    private QueueLinks(QueueParts parts) {
+        this.queue = parts.state();
+        this.dispatcher = parts.dispatcher();
+        this.pager = parts.pager();
         this.demand = new DemandTracker(this);
+    }
+
+    /** Returns the queue's instance, which the first call creates. Call on the queue's loop. */
+    public static QueueLinks of(Queue queue) {
+        return queue.observe(QueueLinks.class, QueueLinks::new);
+    }
+
+    public static boolean existsFor(Queue queue) {
+        return queue.observer(QueueLinks.class) != null;
     }
 
     QueueState queue() {
@@ -48,16 +62,20 @@ public final class QueueLinks {
         return dispatcher;
     }
 
-    Map<String, OutboundSequence> sequences() {
-        return sequences;
+    boolean hasSequence(String link) {
+        return sequences.containsKey(link);
+    }
+
+    void remove(String link, OutboundSequence idle) {
+        sequences.remove(link, idle);
     }
 
     long lastNumber() {
         return lastNumber;
     }
 
-    void setLastNumber(long lastNumber) {
-        this.lastNumber = lastNumber;
+    void raiseLastNumber(long number) {
+        lastNumber = Math.max(lastNumber, number);
     }
 
     long nextNumber() {
@@ -85,7 +103,7 @@ public final class QueueLinks {
     }
 
     /** Offers links the messages that were kept for a consumer which may no longer take them. */
-    public void rescan() {
+    void rescan() {
         for (OutboundSequence sequence : sequences.values()) {
             if (sequence.consumer() != null) {
                 sequence.consumer().rescan();
@@ -109,22 +127,49 @@ public final class QueueLinks {
         }
     }
 
-    /** Called after the queue was deleted and its consumers were cancelled. */
-    public void onRemoved() {
+    @Override
+    public void onDelivered(QueueEntry entry) {
+        demand.onDispatched(entry);
+    }
+
+    @Override
+    public void onDemandChanged() {
+        demand.onChanged();
+    }
+
+    @Override
+    public void onGet() {
+        demand.onGet();
+    }
+
+    @Override
+    public void onDrain() {
+        demand.onDrain();
+    }
+
+    @Override
+    public void onConsumerEnded() {
+        rescan();
+    }
+
+    @Override
+    public void onQueueDeleted() {
         List.copyOf(sequences.values()).forEach(OutboundSequence::releaseInDoubt);
         demand.onRemoved();
     }
 
-    /** Reports the numbered messages for a checkpoint. */
-    public void snapshot(Consumer<LinkRecord.Transfers> out) {
-        sequences.values().forEach(sequence -> sequence.snapshot(out));
+    @Override
+    public void checkpoint(BiConsumer<Byte, byte[]> out) {
+        sequences.values()
+                .forEach(sequence -> sequence.snapshot(each -> out.accept(CheckpointChunkType.LINK, each.encode())));
     }
 
     /** Turns the recovered in-doubt messages into unacknowledged ones, without reading them. */
-    public void restore(RecoveredTransfers transfers, QueuePager pager) {
+    public void restore(RecoveredTransfers transfers) {
         lastNumber = transfers.lastNumber();
-        QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {})
-                .newConsumer(queue, "in-doubt", null, ConnectionIdentity.named("link"));
+        QueueConsumer holder = new QueueConsumer(QueueLoopTarget.spec(queue, "in-doubt", null),
+                new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {}), queue.loop(),
+                ConnectionIdentity.named("link"));
         holder.end();
         for (int level = 0; level < queue.ready().levels() && !transfers.isEmpty(); level++) {
             for (var each : queue.ready().findRecovered(level, position -> transfers.at(position) != null).entrySet()) {

@@ -3,9 +3,7 @@ package io.sluicemq.broker.feature.link.queue;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.Map;
@@ -15,11 +13,9 @@ import org.jspecify.annotations.Nullable;
 /** Receives entries on the queue's own loop, so that they can be settled without the link's connection. */
 record QueueLoopTarget(Consumer<QueueEntry> entries, Consumer<String> cancelled) implements ConsumerTarget {
 
-    QueueConsumer newConsumer(QueueState queue, String tag, @Nullable MessageFilter filter,
-            ConnectionIdentity connection) {
-        ConsumerSpec spec = new ConsumerSpec(
+    static ConsumerSpec spec(QueueState queue, String tag, @Nullable MessageFilter filter) {
+        return new ConsumerSpec(
                 queue.name(), tag, false, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, filter, Map.of());
-        return new QueueConsumer(spec, this, queue.loop(), connection);
     }
 
     @Override

@@ -1,4 +1,4 @@
-package io.sluicemq.broker.host;
+package io.sluicemq.broker.feature.link;
 
 import static java.util.Objects.requireNonNull;
 
@@ -8,22 +8,20 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopStorage;
-import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.observe.metrics.LoopMetrics;
+import io.sluicemq.broker.host.VirtualHost;
+import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.LinkRecord;
-import io.sluicemq.broker.recovery.CheckpointChunkType;
-import io.sluicemq.broker.recovery.JournalReplayer;
+import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The high-water marks of a virtual host's inbound transfer sequences. Owned by the host's home loop. */
 @LoopOwned
-public final class TransferMarkRegistry implements HostExtension {
+public final class TransferMarkRegistry {
 
     /** The memory that one user's marks may use: about 20,000 sequences. */
     public static final long MAX_BYTES_PER_USER = 8 << 20;
@@ -31,7 +29,7 @@ public final class TransferMarkRegistry implements HostExtension {
     private static final int OVERHEAD_BYTES = 256;
 
     /** The one link that may write to a sequence. */
-    public interface Receiver {
+    interface Receiver {
         Loop loop();
 
         /** Stops storing messages, and runs {@code then} once the stored ones are durable. Called on its own loop. */
@@ -54,20 +52,15 @@ public final class TransferMarkRegistry implements HostExtension {
     private final Map<String, SequenceState> sequences = new LinkedHashMap<>();
     private final Map<String, Long> bytesByUser = new HashMap<>();
 
-    public TransferMarkRegistry(VirtualHost host) {
+    TransferMarkRegistry(VirtualHost host) {
         this.host = host;
     }
 
-    @Override
-    public void restore(JournalReplayer state, List<QueueProxy> queues) {
-        state.extension(LinkReplayer.class).marks(host.name()).forEach(this::add);
-    }
-
     /** Adds a mark without journaling it. */
-    private void add(LinkRecord.Mark mark) {
+    void add(LinkRecord.Mark mark) {
         sequences.put(mark.sequence(), new SequenceState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
-        host.topology().budget().shareOfUser(mark.user()).acquire(sizeBytes(mark.sequence()));
+        host.topology().shareOfUser(mark.user()).acquire(sizeBytes(mark.sequence()));
         bytesByUser.merge(mark.user(), sizeBytes(mark.sequence()), Long::sum);
     }
 
@@ -79,14 +72,14 @@ public final class TransferMarkRegistry implements HostExtension {
      * Makes {@code receiver} the sequence's writer, and responds when the mark is final and durable. Another user's sequence
      * is refused unless that user is {@code revoked}; a separate mark per user would cause duplicates after a rename.
      */
-    public void open(
+    void open(
             String name,
             String user,
             Predicate<String> revoked,
             Receiver receiver,
             CrossLoopCallback<SnapshotRef<LinkRecord.Mark>> response) {
         LoopStorage storage = host.home().storage();
-LoopMetrics metrics = host.home().metrics();
+        LoopMetrics metrics = host.home().metrics();
         if (host.isDeleted()) {
             response.failed(storage.loop(), host.notFound());
             return;
@@ -98,7 +91,8 @@ LoopMetrics metrics = host.home().metrics();
                         "transfer sequences of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
                 response.failed(
                         storage.loop(),
-                        new BrokerError.LimitReached("bytes of transfer sequences", user, host.name(), MAX_BYTES_PER_USER));
+                        new BrokerError.LimitReached("bytes of transfer sequences", user, host.name(),
+                                MAX_BYTES_PER_USER));
                 return;
             }
             LinkRecord.Mark mark = new LinkRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
@@ -142,7 +136,7 @@ LoopMetrics metrics = host.home().metrics();
         if (!old.user().equals(user) && !host.isDeleted()) {
             releaseQuota(old);
             bytesByUser.merge(user, sizeBytes(old.sequence()), Long::sum);
-            host.topology().budget().shareOfUser(user).acquire(sizeBytes(old.sequence()));
+            host.topology().shareOfUser(user).acquire(sizeBytes(old.sequence()));
             var owned = new LinkRecord.Mark(old.sequenceId(), old.highWaterMark(), old.host(), old.sequence(), user);
             sequence.mark.publish(owned);
             append(owned);
@@ -152,11 +146,11 @@ LoopMetrics metrics = host.home().metrics();
     private void releaseQuota(LinkRecord.Mark mark) {
         bytesByUser.merge(mark.user(), -sizeBytes(mark.sequence()), Long::sum);
         bytesByUser.remove(mark.user(), 0L);
-        host.topology().budget().shareOfUser(mark.user()).release(sizeBytes(mark.sequence()));
+        host.topology().shareOfUser(mark.user()).release(sizeBytes(mark.sequence()));
     }
 
     /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
-    public void close(String name, @Nullable Receiver receiver, boolean forget) {
+    void close(String name, @Nullable Receiver receiver, boolean forget) {
         SequenceState sequence = sequences.get(name);
         if (sequence == null || sequence.receiver != receiver) {
             return;
@@ -171,27 +165,17 @@ LoopMetrics metrics = host.home().metrics();
     }
 
     /** Removes a sequence of a deleted virtual host, even if its receiver has not closed yet. */
-    private void forget(String name) {
+    void forget(String name) {
         if (sequences.get(name) instanceof SequenceState sequence) {
             close(name, sequence.receiver, true);
         }
     }
 
     private void append(LinkRecord record) {
-        host.home().storage().journal().append(record);
+        host.home().storage().journal().appendRecord(JournalRecordType.LINK, record.encode());
     }
 
-    @Override
-    public void checkpoint(CheckpointSink out) {
-        records().forEach(mark -> out.add(CheckpointChunkType.LINK, mark.encode()));
-    }
-
-    @Override
-    public CompletableFuture<?> delete() {
-        return VirtualHostDeletion.forEach(host.home().loop(), this::records, mark -> forget(mark.sequence()));
-    }
-
-    private List<LinkRecord.Mark> records() {
+    List<LinkRecord.Mark> records() {
         return sequences.values().stream().map(sequence -> sequence.mark.get()).toList();
     }
 }

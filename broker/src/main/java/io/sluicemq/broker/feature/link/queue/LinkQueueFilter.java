@@ -1,13 +1,14 @@
-package io.sluicemq.broker.settings.options;
+package io.sluicemq.broker.feature.link.queue;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.routing.RouteFilter;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The filter of a link's queue. It follows the link's configuration and peer, which can change during its lifetime. */
-public final class LinkQueueFilter implements MessageFilter {
+public final class LinkQueueFilter implements RouteFilter {
 
     /** Decides about the messages of one link queue, on any loop. */
     public interface Rule {
@@ -33,7 +34,7 @@ public final class LinkQueueFilter implements MessageFilter {
     /** A recovered queue accepts everything until its link starts, which filters again when it forwards. */
     private final SnapshotRef<@Nullable Rule> rule = new SnapshotRef<@Nullable Rule>(null);
 
-    LinkQueueFilter(String link) {
+    public LinkQueueFilter(String link) {
         this.link = link;
     }
 
@@ -47,24 +48,26 @@ public final class LinkQueueFilter implements MessageFilter {
         return !(rule.get() instanceof Rule known) || known.accepts(message);
     }
 
-    /** See {@link Rule#recordTopics}. */
-    public void recordTopics(Message message) {
+    @Override
+    public void onRouted(Message message) {
         if (rule.get() instanceof Rule known) {
             known.recordTopics(message);
         }
     }
 
     /** See {@link Rule#topicsOf}. */
-    public @Nullable List<String> topicsOf(Message message) {
+    @Nullable
+    List<String> topicsOf(Message message) {
         return rule.get() instanceof Rule known ? known.topicsOf(message) : List.of();
     }
 
     /** See {@link Rule#excludes}. */
-    public boolean excludes(Message message) {
+    boolean excludes(Message message) {
         return rule.get() instanceof Rule known && known.excludes(message);
     }
 
     /** Returns whether the queue with the other filter transfers a message for this queue too. */
+    @Override
     public boolean isCoveredBy(@Nullable MessageFilter other) {
         return other instanceof LinkQueueFilter first && first.link.equals(link)
                 && !(rule.get() instanceof Rule known && known.needsOwnCopy());

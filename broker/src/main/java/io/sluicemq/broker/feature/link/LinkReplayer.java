@@ -1,6 +1,7 @@
-package io.sluicemq.broker.host;
+package io.sluicemq.broker.feature.link;
 
 import io.sluicemq.api.link.LinkConsumerSpec;
+import io.sluicemq.broker.feature.link.queue.RecoveredTransfers;
 import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.LinkRecord;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -31,12 +32,12 @@ public final class LinkReplayer implements RecordReplayer {
     @Override
     public void replay(ByteBuffer record, JournalReplayer core) throws MalformedRecordException {
         switch (LinkRecord.decode(record)) {
-            // A checkpoint named a negative stream ID in this way.
+            // A checkpoint named a negative sequence ID in this way.
             case LinkRecord.Transfers transfers when transfers.link().startsWith(LinkConsumerSpec.COPY_PREFIX) ->
                 throw MalformedRecordException.ofUnreleasedBuild("a shard without a catalog");
             case LinkRecord.Transfers transfers -> {
                 if (core.messagesOf(transfers.queueId()) instanceof RecoveredMessages messages) {
-                    messages.onTransfers(transfers);
+                    RecoveredTransfers.replay(transfers, messages);
                 }
             }
             case LinkRecord.Mark mark -> {
@@ -47,8 +48,8 @@ public final class LinkReplayer implements RecordReplayer {
         }
     }
 
-    /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
-    public List<LinkRecord.Mark> marks(String virtualHost) {
+    /** Returns the high-water marks of a virtual host's inbound transfer sequences, oldest first. */
+    List<LinkRecord.Mark> marks(String virtualHost) {
         return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
     }
 

@@ -1,6 +1,8 @@
-package io.sluicemq.broker.queue.checkpoint;
+package io.sluicemq.broker.feature.link.queue;
 
 import io.sluicemq.broker.journal.LinkRecord;
+import io.sluicemq.broker.queue.checkpoint.RecoveredDeliveries;
+import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -9,15 +11,23 @@ import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Collects a queue's in-doubt messages during recovery: those that were numbered and neither removed nor released. */
-public final class RecoveredTransfers {
+public final class RecoveredTransfers implements RecoveredDeliveries {
 
-    public record InDoubt(String link, String peerNode, long number) {}
+    record InDoubt(String link, String peerNode, long number) {}
 
     private Map<Long, InDoubt> byPosition = new HashMap<>();
     private final Set<Long> released = new HashSet<>();
     private long lastNumber;
 
-    void apply(LinkRecord.Transfers record) {
+    /** Applies a record to the transfers of its queue. */
+    public static void replay(LinkRecord.Transfers record, RecoveredMessages queue) {
+        RecoveredTransfers transfers =
+                queue.deliveries() instanceof RecoveredTransfers known ? known : new RecoveredTransfers();
+        queue.setDeliveries(transfers);
+        transfers.apply(record);
+    }
+
+    private void apply(LinkRecord.Transfers record) {
         lastNumber = Math.max(lastNumber, record.lastNumber());
         for (LinkRecord.NumberedPosition change : record.changes()) {
             if (change.position() == LinkRecord.NumberedPosition.RELEASED) {
@@ -33,12 +43,13 @@ public final class RecoveredTransfers {
         byPosition.merge(position, transfer, (one, other) -> one.number > other.number ? one : other);
     }
 
-    void onRemoved(long position) {
+    @Override
+    public void onRemoved(long position) {
         byPosition.remove(position);
     }
 
-    /** Follows compaction; {@code finalPosition} is negative for a removed message. */
-    void finish(LongUnaryOperator finalPosition) {
+    @Override
+    public void finish(LongUnaryOperator finalPosition) {
         Map<Long, InDoubt> replayed = byPosition;
         byPosition = new HashMap<>();
         replayed.forEach((position, transfer) -> put(finalPosition.applyAsLong(position), transfer));
@@ -47,19 +58,21 @@ public final class RecoveredTransfers {
     }
 
     /** Returns null unless the message at this position is in doubt. */
-    public @Nullable InDoubt at(long position) {
+    @Nullable
+    InDoubt at(long position) {
         return byPosition.get(position);
     }
 
-    Set<Long> positions() {
+    @Override
+    public Set<Long> positions() {
         return byPosition.keySet();
     }
 
-    public boolean isEmpty() {
+    boolean isEmpty() {
         return byPosition.isEmpty();
     }
 
-    public long lastNumber() {
+    long lastNumber() {
         return lastNumber;
     }
 }

@@ -7,25 +7,23 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.settings.options.LinkQueueFilter;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Predicate;
 import org.agrona.collections.LongHashSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which messages a link may take. A message does not go to a node on its path, or beyond the hop limit. The
+ * Takes a link's messages from its queue. A message does not go to a node on its path, or beyond the hop limit. The
  * exception is a message that nothing else on this broker can take: it follows the demand, with a new path.
  */
 @LoopOwned
-final class ForwardingRule implements Predicate<QueueEntry> {
+final class ForwardingConsumer extends QueueConsumer {
 
     /** Bounds the set of skipped messages to about 1 MiB. Beyond it the link stops until it reconnects. */
     private static final int MAX_SKIPPED = 1 << 16;
 
     private final QueueLinks links;
-    private final LinkConsumerSpec spec;
+    private final LinkConsumerSpec link;
     private final List<String> newPath;
     private final LongHashSet skipped;
     private final Runnable onExcluded;
@@ -41,12 +39,14 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Null until the peer has a full subscription. */
     private @Nullable HeldTopics held;
 
-    ForwardingRule(QueueLinks links, LinkConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
+    ForwardingConsumer(QueueLinks links, LinkConsumerSpec spec, LinkConsumer.Client client, QueueLoopTarget target) {
+        super(QueueLoopTarget.spec(links.queue(), "link " + spec.link(), spec.filter()), target, links.queue().loop(),
+                client.connection());
         this.links = links;
-        this.spec = spec;
-        this.newPath = List.of(node);
-        this.skipped = skipped;
-        this.onExcluded = onExcluded;
+        this.link = spec;
+        this.newPath = List.of(client.node());
+        this.skipped = client.skipped();
+        this.onExcluded = () -> links.queue().loop().send(client.loop(), client.target()::onExcludedByPath);
         this.sources = spec.sources();
         this.mayReturn = sources.stream().anyMatch(DemandSource::takesAll)
                 || sources.stream().allMatch(DemandSource::hasSelector);
@@ -56,29 +56,38 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         return sources;
     }
 
-    void setSources(List<DemandSource> sources) {
-        this.sources = sources;
+    void setDemand(boolean active) {
+        sources = active ? link.sources() : List.of();
     }
 
-    boolean excludedByPath() {
-        return excludedByPath;
+    void holdTopics(List<String> patterns) {
+        if (held == null) {
+            held = new HeldTopics(links.queue(), this);
+        }
+        held.replace(patterns);
     }
 
-    void setExcludedByPath(boolean excludedByPath) {
-        this.excludedByPath = excludedByPath;
-    }
-
-    @Nullable
-    HeldTopics held() {
-        return held;
-    }
-
-    void setHeld(@Nullable HeldTopics held) {
-        this.held = held;
+    /** Examines the messages again that their path has excluded. */
+    void rescan() {
+        if (excludedByPath) {
+            excludedByPath = false;
+            cursor().reset();
+            links.queue().consumers().offer(this);
+        }
     }
 
     @Override
-    public boolean test(QueueEntry entry) {
+    public boolean forwards() {
+        return true;
+    }
+
+    @Override
+    public long matchCost(QueueEntry entry) {
+        return super.matchCost(entry) + (held == null ? 0 : held.latestWork());
+    }
+
+    @Override
+    public boolean canReceive(QueueEntry entry) {
         if (isSkipped(entry) || held != null && held.holds(entry)) {
             return false;
         }
@@ -96,7 +105,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         List<String> path = message.path();
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
         return path.isEmpty() || links.queue().options().filter() instanceof LinkQueueFilter
-                || path.size() < spec.maxHops() && !path.contains(spec.peerNode());
+                || path.size() < link.maxHops() && !path.contains(link.peerNode());
     }
 
     private boolean isStranded(QueueEntry entry) {
@@ -104,8 +113,8 @@ final class ForwardingRule implements Predicate<QueueEntry> {
             return false;
         }
         for (QueueConsumer other : links.queue().consumers().all()) {
-            boolean candidate = other.linkRule() instanceof ForwardingRule rule
-                    ? !rule.sources.isEmpty() && rule.allowsPath(entry.queuedMessage())
+            boolean candidate = other instanceof ForwardingConsumer forwarder
+                    ? !forwarder.sources.isEmpty() && forwarder.allowsPath(entry.queuedMessage())
                     : other.isLocal() && links.queue().consumers().isEligible(other);
             if (candidate && other.matches(entry)) {
                 return false;
