@@ -57,8 +57,8 @@ public final class QueueConsumerOperations {
         if (queue.isRemoved()) {
             return new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost());
         }
-        boolean shared = queue.consumers().hasLocal() || queue.options().singleActiveConsumer();
-        if (consumer.isLocal() && (queue.consumers().hasExclusive() || consumer.spec().exclusive() && shared)) {
+        boolean inUse = queue.consumers().hasLocal() || queue.options().singleActiveConsumer();
+        if (consumer.isLocal() && (queue.consumers().hasExclusive() || consumer.spec().exclusive() && inUse)) {
             return new BrokerError.ExclusiveUse(queue.name(), queue.account().virtualHost());
         }
         hadConsumers |= consumer.isLocal();

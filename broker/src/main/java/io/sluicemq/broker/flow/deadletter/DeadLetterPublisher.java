@@ -79,7 +79,7 @@ public final class DeadLetterPublisher {
         /** Messages uncharged to admit others. */
         private int replaced;
         /** The exchange or virtual host account that last blocked one of them, or null. */
-        private @Nullable CapacityAccount shared;
+        private @Nullable CapacityAccount aggregate;
     }
 
     /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
@@ -300,7 +300,7 @@ public final class DeadLetterPublisher {
             if (full.kind() == CapacityAccount.Kind.QUEUE) {
                 return false;
             }
-            state(source.queue()).shared = full;
+            state(source.queue()).aggregate = full;
             long freed = DeadLetterPublisher.this.uncharge(source.queue(), full, Long.MAX_VALUE);
             boolean exceeds = full.isExceeded();
             if (exceeds || !isUnchargeLimitReached(source.queue())) {
@@ -319,8 +319,8 @@ public final class DeadLetterPublisher {
             others.replaced -= replaced ? 1 : 0;
             if (others.blockedCount == 0) {
                 byQueue.remove(source.queue());
-            } else if (others.shared != null) {
-                DeadLetterPublisher.this.uncharge(source.queue(), others.shared, Long.MAX_VALUE);
+            } else if (others.aggregate != null) {
+                DeadLetterPublisher.this.uncharge(source.queue(), others.aggregate, Long.MAX_VALUE);
             }
         }
 
