@@ -29,8 +29,6 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** SCRAM: RFC 5802, RFC 7677. */
-@Tag("full")
-@net.jqwik.api.Tag("full")
 class ScramIT {
 
     /** A failure limit high enough to disable throttling. */
@@ -56,6 +54,7 @@ class ScramIT {
 
     /** Checks the test client and the server's hashes against RFC 7677 §3. */
     @Test
+    @Tag("full")
     void shouldMatchRfcTestVector() {
         var client = new ScramClient("SHA-256", "user", "pencil", "rOprNGfwEbeRWgbNEkqO");
         String challenge = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
@@ -68,6 +67,7 @@ class ScramIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"SHA-256", "SHA-512"})
+    @Tag("full")
     void shouldAuthenticateMutually(String hash) {
         var client = new ScramClient(hash, "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-" + hash, REMOTE, loop);
@@ -80,6 +80,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldAskForTheFirstMessageIfNoneWasSent() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
@@ -90,6 +91,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldSendOnlyOneEmptyChallenge() {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         assertThat(respond(exchange, new byte[0]).challenge).isEmpty();
@@ -98,12 +100,14 @@ class ScramIT {
 
     /** RFC 5802 §5.1, attribute n. */
     @Test
+    @Tag("full")
     void shouldUnescapeNames() {
         assertThat(login("a,b=c", "x").principal.name()).isEqualTo("a,b=c");
     }
 
     /** RFC 4013 §3: compatibility characters are normalized and soft hyphens are removed. */
     @Test
+    @Tag("full")
     void shouldPrepareNamesAndPasswords() {
         assertThat(login("\u2168", "IV").principal.name()).isEqualTo("IX");
         assertThat(login("I\u00adX", "IV").principal.name()).isEqualTo("IX");
@@ -119,6 +123,7 @@ class ScramIT {
     /** RFC 3454 table B.1. */
     @ParameterizedTest
     @ValueSource(strings = {"\u00ad", "\u200b\u200d", "\ufeff"})
+    @Tag("full")
     void shouldRefuseTextThatIsEmptyAfterPreparation(String text) {
         assertRefused(login(text, "pencil"), "user name contains prohibited characters");
         assertThatThrownBy(() -> HashedPassword.of(text))
@@ -127,6 +132,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRefuseWrongPasswordAndUnknownUserIdentically() {
         LoginResult wrong = login("user", "pen");
         assertRefused(wrong, "wrong password");
@@ -141,6 +147,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNotRevealUsersThroughSalt() {
         assertThat(salt("SHA-256", "nobody")).isEqualTo(salt("SHA-256", "nobody"))
                 .isNotEqualTo(salt("SHA-256", "user"));
@@ -159,6 +166,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldUseFreshNoncePerExchange() {
         byte[] first = new ScramClient("SHA-256", "user", "", NONCE).first();
         var one = respond(authenticator.begin("SCRAM-SHA-256", REMOTE, loop), first).challenge;
@@ -168,6 +176,7 @@ class ScramIT {
 
     /** RFC 5802 §6: a client sends "y" if it supports channel binding but the server does not offer it. */
     @Test
+    @Tag("full")
     void shouldAcceptOptionalButRefuseRequiredChannelBinding() {
         var able = new ScramClient("SHA-256", "user", "pencil", NONCE);
         able.gs2Header = "y,,";
@@ -178,6 +187,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRefuseChangedGs2Header() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
@@ -187,6 +197,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRefuseForeignAuthorizationIdentity() {
         var same = new ScramClient("SHA-256", "a,b=c", "x", NONCE);
         same.gs2Header = "n,a=a=2Cb=3Dc,";
@@ -197,6 +208,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRefuseReplayedProof() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange listened = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
@@ -214,12 +226,14 @@ class ScramIT {
                 "n,,n=us=er,r=abc", "n,,n=us=2cer,r=abc", "n,,n=user=,r=abc", "n,,n=user,r=a bc", "n,,n=user,r=ä",
                 "p=tls-unique,,n=user,r=abc", "p=,,n=user,r=abc", "user", "\0user\0pencil"
             })
+    @Tag("full")
     void shouldRefuseMalformedFirstMessage(String first) {
         assertRefused(respond(authenticator.begin("SCRAM-SHA-256", REMOTE, loop), first.getBytes(UTF_8)), null);
     }
 
     /** RFC 5802 §7: extensions after the nonce are optional. */
     @Test
+    @Tag("full")
     void shouldIgnoreUnknownExtensions() {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         client.bare += ",x=something";
@@ -233,6 +247,7 @@ class ScramIT {
                 "c=biws,r=NONCE,p=AAAA", "r=NONCE,c=biws,p=AAAA", "c=,r=NONCE,p=AAAA", "c=!,r=NONCE,p=AAAA",
                 "c=biws,r=,p=AAAA", "c=biws,p=AAAA", ",,", "c=biws,r=NONCEx,p=AAAA", "\0user\0pencil"
             })
+    @Tag("full")
     void shouldRefuseMalformedFinalMessage(String last) {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         LoginResult challenge = respond(exchange, new ScramClient("SHA-256", "user", "", NONCE).first());
@@ -241,6 +256,7 @@ class ScramIT {
     }
 
     @Property(tries = 100)
+    @net.jqwik.api.Tag("full")
     void shouldRefuseFinalMessageWithAnyBitFlipped(@ForAll @IntRange(max = 3000) int bit) {
         var client = new ScramClient("SHA-256", "user", "pencil", NONCE);
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
@@ -271,6 +287,7 @@ class ScramIT {
     }
 
     @Property(tries = 300)
+    @net.jqwik.api.Tag("full")
     void shouldFailExactlyOnceOnGarbage(@ForAll byte[] first, @ForAll byte[] second) {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-512", REMOTE, loop);
         LoginResult result = respond(exchange, first);
@@ -285,6 +302,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRejectResponseAfterOutcome() {
         SaslExchange exchange = authenticator.begin("SCRAM-SHA-256", REMOTE, loop);
         assertRefused(respond(exchange, "x".getBytes(UTF_8)), null);
@@ -293,6 +311,7 @@ class ScramIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNeverRevealKeys() {
         assertThat(users.get().find("user").scramKeys(ScramHash.SHA_256)).hasToString("keys");
     }
