@@ -275,8 +275,8 @@ final class Amqp091PeerReceiver extends Amqp091PeerAttachment implements PeerRec
     }
 
     /**
-     * A message until it is stored. A full local queue must not end the attachment: a quorum queue discards a message after
-     * 20 redeliveries, and an auto-delete queue is deleted with its consumer.
+     * A message until it is stored. A full local queue must not end the attachment: a quorum queue discards a message
+     * after 20 redeliveries, and an auto-delete queue is deleted with its consumer.
      */
     final class Transfer implements Consumer<@Nullable DeliveryState> {
         private final long tag;

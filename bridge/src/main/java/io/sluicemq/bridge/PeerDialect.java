@@ -53,7 +53,9 @@ enum PeerDialect {
         };
     }
 
-    /** Returns whether a topic's messages each name their exchange and routing key, on an attachment without a target. */
+    /**
+     * Returns whether a topic's messages each name their exchange and routing key, on an attachment without a target.
+     */
     boolean hasExchanges() {
         return this == RABBITMQ || this == BROKER_J;
     }
@@ -70,12 +72,14 @@ enum PeerDialect {
         return this == BROKER_J ? virtualHost : "vhost:" + virtualHost;
     }
 
-    /** Returns the link properties that rank a receiver below the peer's own consumers. */
+    /** Returns the attach properties that rank a receiver below the peer's own consumers. */
     Map<Symbol, Object> lowPriority() {
         return Map.of(Symbol.valueOf(this == RABBITMQ ? "rabbitmq:priority" : "priority"), -1);
     }
 
-    /** Broker-J drops the connection if it reads settled and unsettled deliveries of one attachment in the same batch. */
+    /**
+     * Broker-J drops the connection if it reads settled and unsettled deliveries of one attachment in the same batch.
+     */
     boolean acceptsMixedSettlement() {
         return this != BROKER_J;
     }

@@ -42,8 +42,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Forwards a queue's messages over one AMQP 1.0 link.
  *
- * <p>Invariant: numbered deliveries are sent in order and without omissions until the attachment ends. Between two SluiceMQ
- * brokers the sender ends the attachment, because only it knows when nothing is in flight.
+ * <p>Invariant: numbered deliveries are sent in order and without omissions until the attachment ends. Between two
+ * SluiceMQ brokers the sender ends the attachment, because only it knows when nothing is in flight.
  */
 @LoopOwned
 final class RouteSender extends RouteAttachment implements PeerSender.Handler, LinkConsumerTarget {
@@ -164,7 +164,9 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
 
     // ---- attach
 
-    /** A SluiceMQ peer needs the sequence ID in the attach. Another product's size limit arrives only in its response. */
+    /**
+     * A SluiceMQ peer needs the sequence ID in the attach. Another product's size limit arrives only in its response.
+     */
     private void open() {
         if (route.linkQueue() != null && !declared) {
             updateLinkQueue();
@@ -244,7 +246,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         if (!addressesEachMessage()) {
             return route.remoteAddress();
         }
-        List<String> topics = bridged(delivery).topics();
+        List<String> topics = ofLink(delivery).topics();
         return topics.isEmpty()
                 ? peer.dialect().exchangeAddress(delivery.message().exchange(), delivery.message().routingKey())
                 : peer.dialect().exchangeAddress(topics.get(0), topics.get(1));
@@ -345,7 +347,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
         attachment().deliver(delivery);
     }
 
-    private static LinkDelivery bridged(Delivery delivery) {
+    private static LinkDelivery ofLink(Delivery delivery) {
         return (LinkDelivery) LargeMessageConverter.unwrap(delivery);
     }
 
@@ -369,20 +371,20 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     /** A positive tag is a sequence number. */
     @Override
     public long tag(Delivery delivery) {
-        long number = bridged(delivery).number();
+        long number = ofLink(delivery).number();
         return number > 0 ? number : --tags;
     }
 
     @Override
     public void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
-        List<String> path = bridged(delivery).path();
+        List<String> path = ofLink(delivery).path();
         long now = loop.currentTimeMillis();
         if (peer.isForeign()) {
             String to = addressesEachMessage() ? addressOf(delivery) : null;
             ForeignMessageCodec.encode(delivery, path, to, peer.dialect().limits(peer.entry().remoteUser()), now,
                     encoder);
         } else {
-            StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), now, encoder);
+            StoredMessageCodec.encode(delivery, path, ofLink(delivery).topics(), now, encoder);
         }
     }
 
@@ -401,7 +403,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             route.onMessageRefused(describe(cause));
-            bridged(delivery).setRefusal(describe(cause));
+            ofLink(delivery).setRefusal(describe(cause));
             settleLater(delivery, Outcome.REJECTED);
         } else {
             if (cause != null) {
@@ -418,7 +420,7 @@ final class RouteSender extends RouteAttachment implements PeerSender.Handler, L
     /** A numbered delivery is unsent only when the attachment ends, and then becomes in doubt with the others. */
     @Override
     public void onUnsent(Delivery delivery) {
-        if (bridged(delivery).number() == 0) {
+        if (ofLink(delivery).number() == 0) {
             settleLater(delivery, Outcome.RELEASED);
         }
     }

@@ -10,8 +10,9 @@ import java.util.function.Supplier;
 /**
  * Reports why a receiver withholds credit, to its route and to the sender.
  *
- * <p>A busy attachment runs out of credit many times per second, and a full queue with a slow consumer grants one credit at a
- * time. The reported state is therefore sampled after a delay, and only while the attachment is or was without credit.
+ * <p>A busy attachment runs out of credit many times per second, and a full queue with a slow consumer grants one
+ * credit at a time. The reported state is therefore sampled after a delay, and only while the attachment is or was
+ * without credit.
  */
 @LoopOwned
 final class WithheldCreditReporter {

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The live {@linkplain ChunkSequence chunk sequences} of a journal, and the records that refer to them. A record that is
- * with a {@linkplain #addReference reference} to a sequence keeps it until {@link Journal#release} has released the record.
- * A sequence therefore outlives every record that recovery could find. Thread-safe.
+ * with a {@linkplain #addReference reference} to a sequence keeps it until {@link Journal#release} has released the
+ * record. A sequence therefore outlives every record that recovery could find. Thread-safe.
  *
  * <pre>
  *  snapshot entry = 1 (u8) id (i64) firstIndex (i32) count (i32) { position (i64) end (i32) }

@@ -34,7 +34,10 @@ final class JournalSegment {
     /** See {@link Journal#onMovable}. Cleared only between scans. */
     volatile boolean rescanRequested;
 
-    /** Whether a record has {@linkplain ChunkIndex#addReference referred} to chunks, so that each release needs a lookup. */
+    /**
+     * Whether a record has {@linkplain ChunkIndex#addReference referred} to chunks, so that each release needs a
+     * lookup.
+     */
     volatile boolean hasChunkReferences;
 
     /** The segment is needed while recovery may start below this position. */

@@ -21,8 +21,8 @@ public interface LinkOperations {
     boolean hasSingleRoute(String topic);
 
     /**
-     * Selects the users whose inbound transfer sequences this session may take over; initially none. Opening a sequence of any other
-     * user fails with {@code AccessRefused}.
+     * Selects the users whose inbound transfer sequences this session may take over; initially none. Opening a sequence
+     * of any other user fails with {@code AccessRefused}.
      *
      * @param revoked called on any event loop
      */

@@ -477,7 +477,7 @@ public final class BrokerEngine implements LinkBroker {
         new InDoubtQuery(List.of(contexts), release, new CrossLoopCallback<>(loop, callback)).start();
     }
 
-    /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
+    /** The estimated bytes of all connections, channels, producers and consumers. Initially unlimited; thread-safe. */
     public ResourceLedger connectionMemory() {
         return contexts[0].memory().budget().of(Resource.CONNECTION_MEMORY);
     }

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  *  +- - - - - - - - - - - - -+- - - -+- - - - - - -+- - - - - -+-------------------+- - - - +- - - +
  *
  *  flags      1: has extraKeys; 2: has deaths; 4: transient; 8: the header names a group; 16: has notBeforeMillis
- *             32: streamId (i64) and number (i64) precede the names; 64: a path follows the deaths
+ *             32: sourceId (i64) and number (i64) precede the names; 64: a path follows the deaths
  *             128: a {@linkplain DuplicateIdStore duplicate ID} directly precedes the names
  *  path       count(varint) node(text)*
  *  arrivals   count(varint) address(text)* count(varint) [queueId(i64) index(varint)]*; see {@link ArrivalAddresses}
@@ -442,7 +442,7 @@ public final class MessageRecord {
         return (p.get(p.position()) & flag) != 0;
     }
 
-    /** The stream and number under which the message arrived from another broker, or null. */
+    /** Returns the source that the record stores, or null. */
     public static @Nullable TransferSource sequence(ByteBuffer p) {
         if (!hasFlag(p, SEQUENCED)) {
             return null;

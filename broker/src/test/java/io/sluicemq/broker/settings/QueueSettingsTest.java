@@ -11,6 +11,7 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.link.LinkQueueSpec;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.broker.feature.link.queue.LinkQueueFilter;
 import io.sluicemq.broker.settings.QueueSettings.Origin;
 import io.sluicemq.broker.settings.QueueSettings.Source;
 import io.sluicemq.broker.settings.options.QueueOptions;
@@ -79,11 +80,11 @@ class QueueSettingsTest {
     }
 
     @Test
-    void shouldKeepTheFilterOfABridgeQueue() throws Exception {
+    void shouldKeepTheFilterOfALinkQueue() throws Exception {
         QueueSpec queue = new QueueSpec(
                 LinkQueueSpec.PREFIX + "a", true, false, false, Map.of(LinkQueueSpec.ARGUMENT, "bridge"),
                 QueueKind.LINK);
-        QueueOptions declared = QueueOptions.parse(queue, "/");
+        QueueOptions declared = QueueOptions.parseWithFilter(queue, "/", new LinkQueueFilter("bridge"));
 
         QueueOptions resolved = new QueueSettings(new AddressSettings(RULES), "/", queue, declared).options();
 

@@ -51,7 +51,9 @@ public interface Disk {
         return list().stream().anyMatch(entry -> entry.name().equals(name));
     }
 
-    /** Whether the file may be renamed and overwritten instead of deleted, because no backup or hard link refers to it. */
+    /**
+     * Whether the file may be renamed and overwritten instead of deleted, because no backup or hard link refers to it.
+     */
     default boolean isReusable(String name) {
         return false;
     }

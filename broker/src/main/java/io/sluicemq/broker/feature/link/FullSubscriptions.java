@@ -41,9 +41,9 @@ final class FullSubscriptions {
 
     /** The topics that are held back until a rate limit has made up for the messages that exceeded it. */
     private static final class RateHold {
-        final TopicPatternSet topics = new TopicPatternSet();
-        long excessMessages;
-        Runnable cancel = () -> {};
+        private final TopicPatternSet topics = new TopicPatternSet();
+        private long excessMessages;
+        private Runnable cancel = () -> {};
     }
 
     private final Map<PublishRateLimit, RateHold> rateHolds = new LinkedHashMap<>(0);

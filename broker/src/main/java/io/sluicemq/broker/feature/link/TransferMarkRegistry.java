@@ -38,10 +38,9 @@ public final class TransferMarkRegistry {
 
     private static final class SequenceState {
         /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
-        final SnapshotRef<LinkRecord.Mark> mark;
+        private final SnapshotRef<LinkRecord.Mark> mark;
 
-        @Nullable
-        Receiver receiver;
+        private @Nullable Receiver receiver;
 
         SequenceState(LinkRecord.Mark mark) {
             this.mark = new SnapshotRef<>(mark);
@@ -69,8 +68,9 @@ public final class TransferMarkRegistry {
     }
 
     /**
-     * Makes {@code receiver} the sequence's writer, and responds when the mark is final and durable. Another user's sequence
-     * is refused unless that user is {@code revoked}; a separate mark per user would cause duplicates after a rename.
+     * Makes {@code receiver} the sequence's writer, and responds when the mark is final and durable. Another user's
+     * sequence is refused unless that user is {@code revoked}; a separate mark per user would cause duplicates after a
+     * rename.
      */
     void open(
             String name,

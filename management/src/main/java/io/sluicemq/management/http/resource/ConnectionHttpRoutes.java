@@ -258,12 +258,12 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("name", each.connection().name())
                 .put("client", each.connection().label())
                 .put("user", each.connection().user());
-        ArrayNode links = json.putArray("links");
-        channel.endpoints().forEach(link -> links.addObject()
-                .put("name", link.name())
-                .put("role", link.role())
-                .put("address", link.address())
-                .put("credit", link.credit()));
+        ArrayNode endpoints = json.putArray("links");
+        channel.endpoints().forEach(endpoint -> endpoints.addObject()
+                .put("name", endpoint.name())
+                .put("role", endpoint.role())
+                .put("address", endpoint.address())
+                .put("credit", endpoint.credit()));
         return json;
     }
 

@@ -33,11 +33,10 @@ public final class DemandTracker {
     }
 
     private static final class WatchState {
-        final Watcher watcher;
-        final QueueWatchSpec spec;
-        long consumed;
-        @Nullable
-        QueueDemand reported;
+        private final Watcher watcher;
+        private final QueueWatchSpec spec;
+        private long consumed;
+        private @Nullable QueueDemand reported;
 
         WatchState(Watcher watcher) {
             this.watcher = watcher;

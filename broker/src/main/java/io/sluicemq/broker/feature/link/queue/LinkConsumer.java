@@ -48,9 +48,9 @@ public final class LinkConsumer {
 
     /** One iteration's deliveries and responses. */
     private static final class OutputBatch {
-        final List<Runnable> items = new ArrayList<>();
-        boolean awaitsJournal;
-        boolean sendable;
+        private final List<Runnable> items = new ArrayList<>();
+        private boolean awaitsJournal;
+        private boolean sendable;
     }
 
     private final QueueLinks links;

@@ -18,7 +18,10 @@ public final class LinkQueueFilter implements RouteFilter {
         /** Adds the link's topics to the {@link Message#linkedTopics} of a message that no queue holds yet. */
         void recordTopics(Message message);
 
-        /** Returns a stored message's {@link io.sluicemq.api.link.LinkDelivery#topics}, or null if it must not be forwarded. */
+        /**
+         * Returns a stored message's {@link io.sluicemq.api.link.LinkDelivery#topics}, or null if it must not be
+         * forwarded.
+         */
         @Nullable
         List<String> topicsOf(Message message);
 
