@@ -10,7 +10,7 @@ import java.util.function.Consumer;
  * Runs steps in order, at most {@value #SLICE} units of work per loop iteration. Less work completes within
  * {@link #start}. A slice begins only when every loop has received the previous one's tasks, so they cannot pile up.
  *
- * <p>Checkpoints and compaction {@linkplain LoopContext#afterSlicedTasks wait} for a task that has yielded, so they never
+ * <p>Checkpoints and compaction {@linkplain LoopTasks#afterSlicedTasks wait} for a task that has yielded, so they never
  * see a part of its effects. A step must therefore not wait for anything.
  */
 @LoopOwned

@@ -4,6 +4,12 @@ import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 
+import static com.tngtech.archunit.core.domain.JavaModifier.PRIVATE;
+import static com.tngtech.archunit.core.domain.JavaModifier.STATIC;
+import static org.assertj.core.api.Assertions.assertThat;
+import com.tngtech.archunit.core.domain.JavaField;
+import java.util.Collections;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -25,10 +31,21 @@ class QueueEncapsulationTest {
     }
 
     @Test
-    void shouldAccessEntryFieldsOnlyInsideTheQueue() {
+    void shouldChangeEntriesAndConsumersOnlyInsideTheQueue() {
         noClasses().that().resideOutsideOfPackages(INSIDE)
-                .should().accessFieldWhere(describe("the field belongs to a queue entry or consumer",
-                        access -> access.getTargetOwner().getPackageName().equals(QUEUE + ".entry")))
+                .should().callMethodWhere(describe("the method sets a field of a queue entry or consumer",
+                        call -> call.getTargetOwner().getPackageName().equals(QUEUE + ".entry")
+                                && call.getName().matches("(set|add)[A-Z].*")))
                 .check(ProductionCode.CLASSES);
+    }
+
+    /** The fields of a nested class are exempt, because only its file uses them. */
+    @Test
+    void shouldKeepTheStateOfEveryClassPrivate() {
+        assertThat(ProductionCode.CLASSES.stream()
+                .filter(type -> type.isTopLevelClass() && type.getPackageName().startsWith("io.sluicemq.broker"))
+                .flatMap(type -> type.getFields().stream())
+                .filter(field -> Collections.disjoint(field.getModifiers(), Set.of(PRIVATE, STATIC)))
+                .map(JavaField::getFullName)).isEmpty();
     }
 }
