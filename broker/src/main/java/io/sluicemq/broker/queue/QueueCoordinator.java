@@ -98,7 +98,7 @@ final class QueueCoordinator extends QueueState {
         this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
         this.scheduled = enqueueHandler.scheduled();
         this.overflow = enqueueHandler.overflow();
-        account().gate().setDeadlockBreaker(deadLetters::releaseDeadLetterCapacity);
+        account().gate().setDeadlockBreaker(deadLetters()::releaseDeadLetterCapacity);
         this.store = storage.newStore(parts);
         host.addObservers(this);
     }

@@ -135,7 +135,7 @@ public final class EnqueueHandler {
             }
             return;
         }
-        queue.rates.countIn();
+        queue.rates().countIn();
         queue.observers().onEnqueuedPaged(committed, location);
         ScheduledMessage entry = new ScheduledMessage(
                 queue.ready().level(message.priority()), location, portion, message.headerBytes(), message.bodyBytes(),

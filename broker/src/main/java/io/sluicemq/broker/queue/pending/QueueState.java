@@ -49,26 +49,26 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Whether the queue and its persistent messages survive a restart. */
     private final boolean durable;
     /** The identity of the connection that has exclusive use of the queue or whose close deletes it, or null. */
-    public final @Nullable ConnectionIdentity owner;
+    private final @Nullable ConnectionIdentity owner;
 
-    public final QueueJournal journal;
-    public final DeadLetterSink deadLetters;
-    public final QueueMemoryAccounting memory;
-    public final QueueServices services;
-    public final Holder holder;
+    private final QueueJournal journal;
+    private final DeadLetterSink deadLetters;
+    private final QueueMemoryAccounting memory;
+    private final QueueServices services;
+    private final Holder holder;
 
-    public final ReadyMessages ready;
-    public final UnackedMessages unacked = new UnackedMessages();
-    public final ExpiryIndex expiryIndex;
-    public final JournaledMessages journaled;
-    public final QueueConsumers consumers;
-    public final UndeliverableHereIndex undeliverable;
-    public final MessageGroups groups;
-    public final SearchIndex search;
-    public final ProducerThrottle throttle;
-    public final RateMeter rates;
-    public final PendingMessages pending;
-    public final DequeueHandler dequeue;
+    private final ReadyMessages ready;
+    private final UnackedMessages unacked = new UnackedMessages();
+    private final ExpiryIndex expiryIndex;
+    private final JournaledMessages journaled;
+    private final QueueConsumers consumers;
+    private final UndeliverableHereIndex undeliverable;
+    private final MessageGroups groups;
+    private final SearchIndex search;
+    private final ProducerThrottle throttle;
+    private final RateMeter rates;
+    private final PendingMessages pending;
+    private final DequeueHandler dequeue;
 
     /** The declared options completed from the policies and address settings. */
     private final SnapshotRef<QueueOptions> options;
