@@ -32,6 +32,9 @@ class InternalQueueAccessTest {
 
     private static final int RETAINED_QOS_1 = 3;
 
+    /** RabbitMQ's hash of "secret", which is much cheaper to verify than the broker's own. */
+    private static final String PASSWORD_HASH = "c2FsdL7ekDhtRQzqi3e4IviIcGXk5avxMsL53M/Mf71Mul41";
+
     private interface Request {
         void send(Channel channel, String queue) throws IOException;
     }
@@ -64,7 +67,7 @@ class InternalQueueAccessTest {
     }
 
     private void addUser(String name) throws Exception {
-        assertThat(http("root", "PUT", "users/" + name, "{'password': 'secret', 'tags': 'management'}")).isEqualTo(201);
+        assertThat(http("root", "PUT", "users/" + name, "{'password_hash': '" + PASSWORD_HASH + "', 'tags': 'management'}")).isEqualTo(201);
         assertThat(http("root", "PUT", "permissions/%2F/" + name, "{'configure': '.*', 'write': '.*', 'read': '.*'}"))
                 .isLessThan(300);
     }
@@ -86,6 +89,7 @@ class InternalQueueAccessTest {
             ConnectionFactory factory = new ConnectionFactory();
             factory.setUri(broker.amqpUri("ann", "secret", "/"));
             factory.setAutomaticRecoveryEnabled(false);
+            factory.setHandshakeTimeout(60_000);
 
             try (Connection ann = factory.newConnection()) {
                 for (String queue : List.of("amq.retained", "amq.mqtt.session.device", "amq.mqtt.shared.g.bob.jobs")) {
