@@ -24,7 +24,7 @@ class QueueKindRulesTest {
             "STREAM", ".*\\.feature\\.stream\\..*",
             "SESSION", ".*\\.feature\\.mqttsession\\..*",
             "RETAINED", ".*\\.feature\\.mqttsession\\..*",
-            "LINK", ".*\\.feature\\.link\\..*|.*\\.api\\.\\w+\\.(Bridge|Link)QueueSpec",
+            "LINK", ".*\\.feature\\.link\\..*|.*\\.api\\.link\\.LinkQueueSpec",
             "DEFERRAL", ".*\\.settings\\.DeferralQueue",
             "HISTORY", ".*\\.feature\\.history\\..*|.*\\.settings\\.HistorySettings");
 

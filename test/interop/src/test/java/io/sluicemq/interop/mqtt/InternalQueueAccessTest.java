@@ -67,7 +67,8 @@ class InternalQueueAccessTest {
     }
 
     private void addUser(String name) throws Exception {
-        assertThat(http("root", "PUT", "users/" + name, "{'password_hash': '" + PASSWORD_HASH + "', 'tags': 'management'}")).isEqualTo(201);
+        assertThat(http("root", "PUT", "users/" + name,
+                "{'password_hash': '" + PASSWORD_HASH + "', 'tags': 'management'}")).isEqualTo(201);
         assertThat(http("root", "PUT", "permissions/%2F/" + name, "{'configure': '.*', 'write': '.*', 'read': '.*'}"))
                 .isLessThan(300);
     }
