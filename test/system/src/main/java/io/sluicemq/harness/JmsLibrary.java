@@ -37,6 +37,14 @@ public enum JmsLibrary {
         return connection;
     }
 
+    /** Returns a started connection of Qpid JMS to a virtual host. */
+    public static Connection connectAmqp10(int port, String virtualHost, int prefetch) throws JMSException {
+        Connection connection = new JmsConnectionFactory("amqp://127.0.0.1:" + port + "?amqp.vhost=" + virtualHost
+                + "&jms.prefetchPolicy.all=" + prefetch).createConnection(USER, USER);
+        connection.start();
+        return connection;
+    }
+
     public XAConnection connectXa(int port, boolean compress) throws Exception {
         return (XAConnection) open(port, compress, true);
     }

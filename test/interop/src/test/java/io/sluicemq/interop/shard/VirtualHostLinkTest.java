@@ -11,6 +11,7 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.cli.admin.ShardCommand;
+import io.sluicemq.harness.JmsLibrary;
 import io.sluicemq.harness.ShardedBrokers;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
@@ -26,7 +27,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -191,7 +191,6 @@ class VirtualHostLinkTest {
             }
         }
 
-        System.out.println("Jobs by shard: " + java.util.Arrays.toString(counts));
         assertThat(done).containsExactlyInAnyOrderElementsOf(numbers(0, JOBS));
         assertThat(IntStream.of(counts).boxed()).allSatisfy(count -> assertThat(count).isBetween(27, 33));
         for (String shard : shards.members) {
@@ -223,12 +222,9 @@ class VirtualHostLinkTest {
     }
 
     private Callable<Job> jmsWorker(String shard) throws Exception {
-        Connection connection = shards.closing(new JmsConnectionFactory(
-                shards.url(shard) + "?jms.prefetchPolicy.all=1&amqp.vhost=" + shard)
-                .createConnection("guest", "guest"));
+        Connection connection = shards.closing(JmsLibrary.connectAmqp10(shards.port(shard), shard, 1));
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer consumer = session.createConsumer(session.createQueue("celery"));
-        connection.start();
         return () -> consumer.receive(200) instanceof Message next
                 ? new Job(new String(next.getBody(byte[].class), UTF_8), next::acknowledge)
                 : null;

@@ -34,9 +34,6 @@ public final class BrowseCommand extends BrokerCommand {
     private static final int MAX_BODY_CHARS = 60;
 
     @Mixin
-    private ShardOption shard;
-
-    @Mixin
     private MessageSelectionOptions selection;
 
     @Option(names = "--after", paramLabel = "CURSOR", defaultValue = "", description = "Show the next page.")
@@ -65,14 +62,14 @@ public final class BrowseCommand extends BrokerCommand {
             throw usageError("--body-size is " + bodySize + ": expected 0 to 1048576");
         }
         if (bodyFile == null) {
-            return broker.run(api -> browse(shard.restrict(api)));
+            return broker.run(api -> browse(api));
         }
         if (selection.ids.size() != 1) {
             throw usageError("--save-body needs one --id");
         }
         Path file = bodyFile;
         return broker.report(api -> {
-            shard.restrict(api).read(
+            api.read(
                     api.pathInHost("queues", selection.queue, "messages", selection.ids.getFirst(), "body"), null,
                     in -> Files.copy(in, file, StandardCopyOption.REPLACE_EXISTING));
             return "saved " + file;

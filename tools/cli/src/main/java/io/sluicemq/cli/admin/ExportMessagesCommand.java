@@ -24,9 +24,6 @@ import picocli.CommandLine.Parameters;
 public final class ExportMessagesCommand extends BrokerCommand {
 
     @Mixin
-    private ShardOption shard;
-
-    @Mixin
     private MessageSelectionOptions selection;
 
     @Parameters(index = "1", paramLabel = "FILE", description = "JSON Lines file to write.")
@@ -39,7 +36,7 @@ public final class ExportMessagesCommand extends BrokerCommand {
         return broker.report(api -> {
             for (Optional<String> next = Optional.of(""); next.isPresent();) {
                 boolean first = next.get().isEmpty();
-                next = shard.restrict(api).read(selection.path(api, "export"),
+                next = api.read(selection.path(api, "export"),
                         selection.json().put("after", next.get()),
                         page -> append(page, first));
             }

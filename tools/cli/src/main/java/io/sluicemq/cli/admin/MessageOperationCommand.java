@@ -20,9 +20,6 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     private final String verb;
 
     @Mixin
-    private ShardOption shard;
-
-    @Mixin
     MessageSelectionOptions selection;
 
     @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
@@ -47,7 +44,7 @@ public abstract class MessageOperationCommand extends BrokerCommand {
         requirePositive("--count", count);
         return broker.run(api -> {
             ObjectNode request = selection.json().put("count", count).put("preview", dryRun).put("wait", 1);
-            prepare(shard.restrict(api), request);
+            prepare(api, request);
             JsonNode result = run(api, request);
             output.print(result, List::of);
             long skipped = result.path("skipped").asLong();
@@ -61,7 +58,7 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     }
 
     final JsonNode run(HttpApiClient api, ObjectNode request) {
-        return follow(this, api, shard.restrict(api).post(selection.path(api, action), request));
+        return follow(this, api, api.post(selection.path(api, action), request));
     }
 
     /** Shows the progress of a started operation, and returns its last status. */

@@ -51,9 +51,6 @@ public final class ReplayCommand extends BrokerCommand {
     private ConfirmationPrompt confirmation;
 
     @Mixin
-    private ShardOption shard;
-
-    @Mixin
     private OutputFormatOption output;
 
     @Override
@@ -81,7 +78,7 @@ public final class ReplayCommand extends BrokerCommand {
 
     private JsonNode run(HttpApiClient api, ObjectNode request) {
         return MessageOperationCommand.follow(
-                this, api, shard.restrict(api).post(api.pathInHost("queues", queue, "replay"), request));
+                this, api, api.post(api.pathInHost("queues", queue, "replay"), request));
     }
 
     private int report(JsonNode result) {
