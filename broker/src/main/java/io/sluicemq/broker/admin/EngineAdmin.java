@@ -276,7 +276,7 @@ public abstract class EngineAdmin implements BrokerAdmin {
     }
 
     private static List<QueueDescriptor> descriptors(String virtualHost, List<QueueProxy> queues) {
-        // The streams of a history would otherwise count as a backlog in every total.
+        // Hidden queues would otherwise count as a backlog in every total.
         return queues.stream().filter(QueueProxy::isListed).map(proxy -> AdminViewMapper.info(virtualHost, proxy))
                 .toList();
     }

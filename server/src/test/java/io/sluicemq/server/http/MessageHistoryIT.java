@@ -177,8 +177,9 @@ class MessageHistoryIT {
         assertThat(shared.http.get("/api/queues/%2F/" + stream).status()).isEqualTo(200);
         assertThat(shared.http.post("/api/queues/%2F/" + stream + "/browse", "{}").status()).isEqualTo(403);
         assertThat(shared.http.delete("/api/queues/%2F/" + stream).status()).isEqualTo(403);
-        assertThat(shared.post("exchanges/%2F/amq.default/publish", "{^routing_key^:^" + stream + "^,^payload^:^x^}")
-                .path("routed").asBoolean()).isFalse();
+        assertThat(shared.http
+                .post("/api/exchanges/%2F/amq.default/publish", json("{^routing_key^:^" + stream + "^,^payload^:^x^}"))
+                .status()).isEqualTo(403);
     }
 
     @Test

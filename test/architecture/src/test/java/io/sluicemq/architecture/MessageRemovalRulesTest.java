@@ -22,11 +22,11 @@ class MessageRemovalRulesTest {
 
     @Test
     void shouldCountRemovalsInOneMethodExceptForTheBulkOfAPurge() {
-        assertThat(usersOf("broker.queue.context.QueueCounters", "addRemoved"))
+        assertThat(usersOf("broker.observe.metrics.QueueCounters", "addRemoved"))
                 .containsOnly("DequeueHandler.countRemoved");
         assertThat(usersOf("broker.queue.pending.DequeueHandler", "countRemoved"))
                 .containsOnly("DequeueHandler.remove", "QueueCoordinator.purge");
-        assertThat(usersOf("broker.queue.pending.RateMeter", "countAcknowledged"))
+        assertThat(usersOf("broker.observe.metrics.RateMeter", "countAcknowledged"))
                 .containsOnly("DequeueHandler.remove", "StreamStore.settle");
     }
 

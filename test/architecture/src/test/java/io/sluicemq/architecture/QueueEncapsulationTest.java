@@ -20,7 +20,8 @@ class QueueEncapsulationTest {
 
     /** The queue, and the features that supply parts of it. */
     private static final String[] INSIDE =
-            {QUEUE + "..", "io.sluicemq.broker.feature.link.queue", "io.sluicemq.broker.feature.stream"};
+            {QUEUE + "..", "io.sluicemq.broker.feature.link.queue", "io.sluicemq.broker.feature.mqttsession",
+                "io.sluicemq.broker.feature.stream"};
 
     @Test
     void shouldUseQueuePartsOnlyThroughTheQueue() {

@@ -82,6 +82,6 @@ class QueueKindRulesTest {
         assertThat(filesWith("isStream\\(|\\boptions(\\(\\))?\\.stream\\(\\)", "broker")).isEmpty();
         assertThat(filesWith("\"stream\"", "broker"))
                 .as("only the classes that parse or define arguments know the type")
-                .isSubsetOf("ArgumentValidator", "QueueOptions", "StreamArguments", "HistorySettings");
+                .isSubsetOf("QueueOptions", "HistorySettings");
     }
 }

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Samples one loop's totals, virtual hosts and queues at a fixed interval. A queue reports its first change in each
  * interval, so idle queues cost nothing. When the memory limit is reached, the busiest and longest queues keep their
- * history, and totals take precedence over queues. Owned by the loop.
+ * samples, and totals take precedence over queues. Owned by the loop.
  */
 @LoopOwned
 public final class TrafficRecorder {
@@ -74,7 +74,7 @@ public final class TrafficRecorder {
         changed.add(queue);
     }
 
-    /** Releases a deleted queue's history. Its traffic remains in that of its virtual host. */
+    /** Releases a deleted queue's samples. Its traffic remains in those of its virtual host. */
     public void onRemoved(TrafficSeries queue) {
         changed.remove(queue);
         sampling.remove(queue);
