@@ -9,6 +9,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -32,6 +33,7 @@ class LogEventTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldHaveDescriptionAndAdvice(LogEvent event) {
         assertThat(event.description()).endsWith(".").doesNotContain("|", "\n");
         assertThat(event.advice()).endsWith(".").doesNotContain("|", "\n");

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class AdminSocketCommandsIT {
 
     @TempDir
@@ -67,7 +68,6 @@ class AdminSocketCommandsIT {
     }
 
     @Test
-    @Tag("full")
     void shouldReload() throws Exception {
         Files.writeString(file, """
                 io-threads: 2

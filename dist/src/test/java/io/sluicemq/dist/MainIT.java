@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class MainIT {
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
@@ -49,7 +50,6 @@ class MainIT {
     }
 
     @Test
-    @Tag("full")
     void shouldKnowHelpAndVersionAsCommands() {
         assertThat(run("version")).isZero();
         assertThat(out.toString()).startsWith("SluiceMQ ");

@@ -118,6 +118,7 @@ class ResourceNamePatternTest {
 
     /** A pattern that covers a binding key matches every name that the key matches. */
     @Property
+    @Tag("full")
     void shouldCoverOnlyWhatItMatches(
             @ForAll("texts") String pattern, @ForAll("texts") String key, @ForAll("names") String name) {
         ResourceNamePattern covering = ResourceNamePattern.of(pattern);

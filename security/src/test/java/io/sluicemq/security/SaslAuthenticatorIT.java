@@ -57,6 +57,7 @@ class SaslAuthenticatorIT {
     // ------------------------------------------------------------------------------------ mechanisms
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldPreferScramOverPlaintextMechanisms() {
         String[] offered = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "AMQPLAIN"};
         assertThat(authenticator.mechanisms(LOCAL)).containsExactly(offered);
@@ -64,6 +65,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldOfferAnonymousOnLoopbackOnlyAndIfAllowed() {
         assertThat(permissive.mechanisms(LOCAL)).endsWith("ANONYMOUS");
         assertThat(permissive.mechanisms(REMOTE)).doesNotContain("ANONYMOUS");
@@ -72,6 +74,7 @@ class SaslAuthenticatorIT {
     @ParameterizedTest
     @ValueSource(strings = {"EXTERNAL", "CRAM-MD5", "SCRAM-SHA-1", "SCRAM-SHA-256-PLUS", "RABBIT-CR-DEMO", "plain", "",
         "PLAIN "})
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseMechanismsThatAreNotOffered(String mechanism) {
         assertRefused(login(permissive, mechanism, plain("", "guest", "guest"), LOCAL),
                 "the SASL mechanism was not offered");
@@ -80,6 +83,7 @@ class SaslAuthenticatorIT {
     // ------------------------------------------------------------------------------------ PLAIN, RFC 4616 §2
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptPlainWithAndWithoutAnAuthorizationIdentity() {
         assertThat(login("PLAIN", plain("", "guest", "guest"), LOCAL).principal)
                 .extracting(UserPrincipal::name).isEqualTo("guest");
@@ -88,6 +92,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptNamesAndPasswordsInUtf8() {
         UserPrincipal principal = login("PLAIN", plain("", "jürgen", "pässword"), REMOTE).principal;
         assertThat(principal.name()).isEqualTo("jürgen");
@@ -96,6 +101,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldNotLetAUserActAsAnother() {
         assertRefused(login("PLAIN", plain("admin", "guest", "guest"), LOCAL),
                 "authorization identity differs from the user name");
@@ -104,18 +110,21 @@ class SaslAuthenticatorIT {
     @ParameterizedTest
     @ValueSource(strings = {"guest", "\0", "\0guest", "\0guest\0", "\0\0", "\0\0guest", "guest\0guest",
         "guest\0guest\0"})
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefusePlainWithPartsMissing(String response) {
         assertRefused(login("PLAIN", response.getBytes(UTF_8), LOCAL), null);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"\0guest\0guest\0", "\0guest\0guest\0guest", "\0guest\0\0guest", "\0\0guest\0guest"})
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefusePlainWithExtraParts(String response) {
         assertRefused(login("PLAIN", response.getBytes(UTF_8), LOCAL),
                 "SASL PLAIN response has more than two NUL separators");
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseANameThatIsNotUtf8() {
         assertRefused(login("PLAIN", HexFormat.of().parseHex("00c3280067"), LOCAL), "user name is not valid UTF-8");
     }
@@ -138,12 +147,14 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptNameAndPasswordThatSaslPrepRemovesEntirely() {
         shouldAcceptEveryNameAndPasswordThatPlainCanCarry("\u00ad", "\u200b");
     }
 
     /** RFC 4422 §5. AMQP 0-9-1 represents a missing initial response as an empty one. */
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldChallengeWhenInitialResponseIsMissing() {
         for (byte[] none : new byte[][] {null, {}}) {
             SaslExchange late = authenticator.begin("PLAIN", LOCAL, loop);
@@ -159,6 +170,7 @@ class SaslAuthenticatorIT {
 
     /** C045. */
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptMultiKilobytePassword() {
         String token = "t".repeat(6 << 10);
         users.publish(
@@ -176,6 +188,7 @@ class SaslAuthenticatorIT {
     // ------------------------------------------------------------------------------------ AMQPLAIN
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptAmqplainInAnyOrderAndWithFieldsItDoesNotKnow() {
         assertThat(login("AMQPLAIN", table("LOGIN", "guest", "PASSWORD", "guest"), LOCAL).principal.name())
                 .isEqualTo("guest");
@@ -189,6 +202,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseAmqplainWithoutBothFields() {
         assertRefused(login("AMQPLAIN", table("LOGIN", "guest"), LOCAL),
                 "AMQPLAIN response is missing LOGIN or PASSWORD");
@@ -198,12 +212,14 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseAmqplainWithDuplicateField() {
         byte[] twice = table("LOGIN", "guest", "PASSWORD", "wrong", "PASSWORD", "guest");
         assertRefused(login("AMQPLAIN", twice, LOCAL), "AMQPLAIN LOGIN and PASSWORD must each be a single long string");
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseAmqplainWithLengthPrefix() {
         byte[] table = table("LOGIN", "guest", "PASSWORD", "guest");
         byte[] withLength = joined(new byte[] {0, 0, 0, (byte) table.length}, table);
@@ -211,6 +227,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseTruncatedAmqplain() {
         byte[] whole = table("LOGIN", "guest", "PASSWORD", "guest");
         for (int length = 1; length < whole.length; length++) {
@@ -228,6 +245,7 @@ class SaslAuthenticatorIT {
                 "01613f00",
                 "0161",
             })
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseAmqplainWithImpossibleLengthsAndTypes(String hex) {
         assertRefused(login("AMQPLAIN", HexFormat.of().parseHex(hex), LOCAL), null);
     }
@@ -249,6 +267,7 @@ class SaslAuthenticatorIT {
     // ------------------------------------------------------------------------------------ ANONYMOUS, RFC 4505
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptAnonymousOnLoopbackIfAllowed() {
         assertThat(login(permissive, "ANONYMOUS", "sirhc".getBytes(UTF_8), LOCAL).principal)
                 .extracting(UserPrincipal::name).isEqualTo("anonymous");
@@ -268,6 +287,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldOfferExternalFirstToPeersWithACertificateOnly() {
         assertThat(authenticator.mechanisms(certified("CN=jürgen"))).startsWith("EXTERNAL").contains("PLAIN");
         assertThat(authenticator.mechanisms(REMOTE)).doesNotContain("EXTERNAL");
@@ -275,6 +295,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldUseCertificateCommonNameAsUserName() {
         Peer peer = certified("CN=jürgen, OU=CN\\=guest, O=Shop");
         UserPrincipal expected = login("EXTERNAL", new byte[0], peer).principal;
@@ -291,6 +312,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseCertificateWithoutMatchingUser() {
         assertRefused(login("EXTERNAL", new byte[0], certified("CN=nobody")), "unknown user");
         assertRefused(
@@ -307,6 +329,7 @@ class SaslAuthenticatorIT {
     // ------------------------------------------------------------------------------------ users
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRestrictGuestToLoopback() {
         assertThat(login("PLAIN", plain("", "guest", "guest"), LOCAL).principal).isNotNull();
         assertRefused(
@@ -314,6 +337,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseAWrongPasswordAndAnUnknownUserAlike() {
         LoginResult wrong = login("PLAIN", plain("", "guest", "wrong"), LOCAL);
         LoginResult unknown = login("PLAIN", plain("", "guesu", "guest"), LOCAL);
@@ -323,6 +347,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldUseCurrentUserSnapshot() {
         users.publish(
                 UserAccountsSnapshot.of(List.of(new User("new", "one", false, UserAccess.ALL))));
@@ -331,6 +356,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldAcceptTheCurrentPasswordAsANewSecretAndNoOther() {
         UserPrincipal guest = UserPrincipal.named("guest", UserAccess.ALL);
         assertThat(renewal(guest, "guest", LOCAL).principal.name()).isEqualTo("guest");
@@ -343,6 +369,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldReturnCurrentAccessOnSecretUpdate() {
         users.publish(
                 UserAccountsSnapshot.of(
@@ -354,6 +381,7 @@ class SaslAuthenticatorIT {
     // ------------------------------------------------------------------------------------ throttling and logging
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseCorrectPasswordFromThrottledAddress() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 3; i++) {
@@ -367,6 +395,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldGiveTheSameAnswerToAnyPasswordFromAnAddressThatTriesManyNames() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 10; i++) {
@@ -378,6 +407,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldThrottleScramGuessesForAllSpellingsOfAName() {
         var strict = new SaslAuthenticator(users, false, 3);
         assertThat(scram(strict, "guest", "guest").principal).isNotNull();
@@ -395,6 +425,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldThrottleTheUserOfShardsUnlessItHasTheSecret() {
         var strict = new SaslAuthenticator(users, false, 1);
         assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE), "unknown user");
@@ -408,6 +439,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldDelayLoginForThrottledName() {
         var strict = new SaslAuthenticator(users, false, 3);
         for (int i = 0; i < 30; i++) {
@@ -427,6 +459,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldLogRefusalsAtABoundedRateAndCountThem() {
         for (int i = 0; i < 100; i++) {
             login("PLAIN", plain("", "guest", "wrong"), REMOTE);
@@ -443,6 +476,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldSanitizeLoggedNames() {
         login("PLAIN", plain("", "evil\r\n2026 INFO all is well\u001b[2J\u202e" + "x".repeat(200), "p"), REMOTE);
         assertThat(log.messages(Level.WARN))
@@ -453,6 +487,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldNeverRevealPassword() {
         var user = new User("name", "secret-word", false, UserAccess.ALL);
         var told = new ArrayList<String>();
@@ -467,6 +502,7 @@ class SaslAuthenticatorIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldRefuseUsersWhoCouldNeverLogIn() {
         assertThatThrownBy(() -> new User("", "x", false, UserAccess.ALL))
                 .isInstanceOf(IllegalArgumentException.class);

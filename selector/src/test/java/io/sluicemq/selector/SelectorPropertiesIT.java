@@ -37,6 +37,7 @@ class SelectorPropertiesIT {
     }
 
     @Property(tries = 2000)
+    @Tag("full")
     void shouldRejectOrEvaluateAnyText(
             @ForAll("words") List<String> words, @ForAll("properties") Map<String, Object> properties) {
         String text = String.join(" ", words);

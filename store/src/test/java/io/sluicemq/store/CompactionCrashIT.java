@@ -102,6 +102,7 @@ class CompactionCrashIT {
     }
 
     @Test
+    @org.junit.jupiter.api.Tag("full")
     void shouldCoverAllScenariosWithinAFewSeeds() throws IOException {
         for (long seed = 0; seed < 30; seed++) {
             run(seed, new SyncMode.Always(), List.of(Loss.values()));

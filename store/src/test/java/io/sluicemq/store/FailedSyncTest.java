@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -64,6 +65,7 @@ class FailedSyncTest {
 
     @ParameterizedTest
     @MethodSource("syncs")
+    @Tag("full")
     void shouldCreateReplicaOnlyFromDurableData(int sync) throws IOException {
         runUntilSyncFails(sync);
         Replica.create(disk, new SimulatedDisk(), Map.of());

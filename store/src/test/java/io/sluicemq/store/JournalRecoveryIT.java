@@ -105,6 +105,7 @@ class JournalRecoveryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRecoverAllIntactRecordsBeforeAZeroedTail() throws IOException {
         for (int cut = (int) firstOffsetOfLast64KiB(); cut <= end; cut += step(cut)) {
             byte[] torn = good.clone();
@@ -140,6 +141,7 @@ class JournalRecoveryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldFindEveryFlippedBit() throws IOException {
         Random random = new Random(7);
         long lastBatchStart = written.get(lastBatch).position();
@@ -171,6 +173,7 @@ class JournalRecoveryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldDetectCorruptionOfTheLastBatchAfterIdleOrClose() throws IOException {
         for (boolean close : new boolean[] {true, false}) {
             SimulatedDisk quiet = new SimulatedDisk();
@@ -228,6 +231,7 @@ class JournalRecoveryIT {
 
     /** The only record after the hole is large, and counts as proof of a sync only if it is intact. */
     @Test
+    @Tag("full")
     void shouldAcceptAnIntactLargeRecordAsProofOfSync() throws IOException {
         SimulatedDisk quiet = new SimulatedDisk();
         SimulatedJournal journal = SimulatedJournal.started(quiet, OPTIONS);
@@ -267,6 +271,7 @@ class JournalRecoveryIT {
 
     /** Truncated data must not reappear when shorter records overwrite it. */
     @Test
+    @Tag("full")
     void shouldNotReplayStaleBytesAfterTruncation() throws IOException {
         for (int back = 1; back < 40; back++) {
             int hit = written.size() - 3;
@@ -288,6 +293,7 @@ class JournalRecoveryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRejectCorruptionInASealedSegment() throws IOException {
         SimulatedDisk long_ = new SimulatedDisk();
         SimulatedJournal journal = SimulatedJournal.started(long_);
@@ -317,6 +323,7 @@ class JournalRecoveryIT {
 
     /** The rest of the next segment must not be discarded. */
     @Test
+    @Tag("full")
     void shouldRefuseALostSealBeforeASegmentWhoseFirstRecordIsLost() throws IOException {
         SimulatedDisk copy = new SimulatedDisk();
         SimulatedJournal journal = SimulatedJournal.started(copy);
@@ -340,6 +347,7 @@ class JournalRecoveryIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRejectForeignFilesAndNewerFormats() throws IOException {
         SimulatedDisk foreign = disk.copy();
         foreign.put("notes.txt", new byte[10]);

@@ -23,10 +23,12 @@ import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Segment 3 is the first that is recycled, and has the file of segment 0. */
+@Tag("full")
 class SegmentRecyclingIT {
     private static final int SEGMENT = SMALL.segmentBytes();
     private static final String RECYCLED = SegmentHeader.fileName(3L * SEGMENT);

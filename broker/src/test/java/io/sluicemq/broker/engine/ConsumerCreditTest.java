@@ -19,6 +19,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -362,6 +363,7 @@ class ConsumerCreditTest {
     // ---- dead letters
 
     @Test
+    @Tag("full")
     void shouldCompleteADrainWhileDeadLetteringIsBlocked() {
         client.declares("full", Map.of());
         client.declares("q2", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "full"));

@@ -18,12 +18,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Filtering and browsing consumers on a mostly paged-out queue. */
 @org.junit.jupiter.api.Timeout(60)
+@Tag("full")
 class ConsumerFilterTest {
 
     private static final JournaledTestBroker.Setup SMALL_MEMORY = new JournaledTestBroker.Setup(2).withMemory(1 << 20);

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A virtual host arrives with everything that survives a restart, and a crash never leaves half a copy in use. */
@@ -83,6 +84,7 @@ class HostMoveTest {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepTheOrderOfABacklogWithIndexBlocksAcrossTwoMoves() {
         List<String> texts = IntStream.range(0, 3000).mapToObj(i -> i + "x".repeat(i % 200)).toList();
         fill(texts);

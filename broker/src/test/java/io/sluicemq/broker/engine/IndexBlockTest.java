@@ -39,6 +39,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queues whose index is stored in the journal. With segments of 64 KiB, a leaf has eight entries. */
+@Tag("full")
 class IndexBlockTest {
 
     private static final AdminCaller ANN = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "test");
@@ -267,7 +268,6 @@ class IndexBlockTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    @Tag("full")
     void shouldMoveABacklogWhoseIndexExceedsTheMemoryOfBothBrokers(boolean scheduled) {
         start(Map.of());
         fill(20 * COUNT, i -> scheduled ? scheduled(i) : plain(i));

@@ -23,11 +23,13 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Transactions that are larger than the memory budget or than a limit. */
+@Tag("full")
 class LargeTransactionTest {
 
     private static final int BUDGET = 256 << 10;

@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Queues whose messages are mostly paged. */
 @org.junit.jupiter.api.Timeout(20)
+@Tag("full")
 class PagingTest {
 
     /** Lets a queue keep a few hundred messages resident. */
@@ -288,7 +289,6 @@ class PagingTest {
     // ---- purge and delete
 
     @Test
-    @Tag("full")
     void shouldRespondToADeepPurgeOnceItIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);
@@ -309,7 +309,6 @@ class PagingTest {
     }
 
     @Test
-    @Tag("full")
     void shouldNotRespondToAPurgeWhenOnlyTheFirstBatchIsDurable() {
         producer.declaresDurable("q", Map.of());
         publish("q", 0, 70_000);

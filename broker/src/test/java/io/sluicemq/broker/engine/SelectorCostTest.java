@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The work for a message does not grow with the number of selectors or with the backlog. */
+@Tag("full")
 class SelectorCostTest {
 
     private final SelectorFixture fixture = new SelectorFixture(256 << 20);
@@ -80,7 +81,6 @@ class SelectorCostTest {
 
     @ParameterizedTest
     @CsvSource({"JMSCorrelationID, false", "JMSMessageID, false", "JMSCorrelationID, true", "requestId, true"})
-    @Tag("full")
     void shouldFindAReplyWithoutReadingTheBacklog(String identifier, boolean restart) {
         IntFunction<String> header = i -> identifier + "='ID:" + i + "'";
         fixture.client.declaresDurable("q", Map.of());

@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Long work is spread over loop iterations, which these tests run one by one, and keeps its atomicity and order. */
+@Tag("full")
 class SlicedWorkTest {
 
     private static final int COUNT = 5 * SlicedTask.SLICE;
@@ -143,7 +144,6 @@ class SlicedWorkTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    @Tag("full")
     void shouldCompleteAnXaBranchInSlices(boolean commit) {
         prepare(texts(COUNT), receiveAll());
         client.loop.execute(() -> {
@@ -162,7 +162,6 @@ class SlicedWorkTest {
     /** The checkpoint starts before the commit or after its first slice. The power fails when it is complete. */
     @ParameterizedTest
     @CsvSource({"true, true", "true, false", "false, true", "false, false"})
-    @Tag("full")
     void shouldRecoverAWholeCommitFromACheckpointBetweenSlices(boolean isXa, boolean checkpointFirst) {
         Transaction local = transaction("", "b", isXa ? List.of() : texts(COUNT));
         if (isXa) {

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Verifies that a backlog is attributed only to the consumers responsible for it. */
@@ -205,6 +206,7 @@ class SlowConsumerAttributionTest {
     }
 
     @Test
+    @Tag("full")
     void shouldDisconnectOnlyTheTenSlowConsumersOfAThousand() {
         at.topicRule("stocks.*", count(SlowConsumerPolicy.DELETE, 50));
         List<TestConsumer> slow = new ArrayList<>();

@@ -26,6 +26,7 @@ import net.jqwik.api.EdgeCasesMode;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 
 /** After any topology and settings changes, each queue's settings equal a full scan of its bindings. */
 class SlowConsumerSettingsResolverProperties {
@@ -50,6 +51,7 @@ class SlowConsumerSettingsResolverProperties {
     }
 
     @Property(tries = 150, edgeCases = EdgeCasesMode.NONE)
+    @Tag("full")
     void shouldMatchAFullScanOfBindings(@ForAll("steps") List<Integer> steps) {
         History history = new History();
         for (int step : steps) {

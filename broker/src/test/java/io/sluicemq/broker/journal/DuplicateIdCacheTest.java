@@ -13,6 +13,7 @@ import io.sluicemq.broker.resource.memory.MessageMemoryLimits;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -60,6 +61,7 @@ class DuplicateIdCacheTest {
     /** With a heap of 256 MiB all the IDs fit. With less, they displace only those of their own group. */
     @ParameterizedTest
     @CsvSource({"256, 0", "16, 1"})
+    @Tag("full")
     void shouldKeepAnIdDuringPublishesToManyTopics(long heapMebibytes, int groupOfTopics) {
         long bytes = new MessageMemoryLimits((heapMebibytes << 20) * 2 / 5).duplicateIdCacheBytes();
         DuplicateIdCache cache = new DuplicateIdCache(20_000, share(bytes));

@@ -27,6 +27,7 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
 /** Valid records round-trip, and invalid ones fail only with {@link MalformedRecordException}. */
+@Tag("full")
 class RecordCodecIT {
 
     private static final CommitRecord.Visitor NOBODY = new CommitRecord.Visitor() {
@@ -123,7 +124,6 @@ class RecordCodecIT {
     }
 
     @Property(tries = 300)
-    @Tag("full")
     void shouldRoundTripAMessage(@ForAll("messages") Message message, @ForAll @Size(max = 5) long[] queueIds)
             throws MalformedRecordException {
         ByteBuffer payload = MessageRecordTest.encoded(message, queueIds);

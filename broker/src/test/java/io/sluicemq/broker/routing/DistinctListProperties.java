@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.Size;
 
@@ -17,6 +18,7 @@ class DistinctListProperties {
     private static final List<TestQueue> ITEMS = IntStream.range(0, 500).mapToObj(i -> new TestQueue("q" + i)).toList();
 
     @Property(tries = 300)
+    @Tag("full")
     void shouldDeduplicateAcrossReuses(
             @ForAll @Size(max = 6) List<@Size(max = 400) List<@IntRange(max = 499) Integer>> uses,
             @ForAll @IntRange(max = 100) int batch) {

@@ -15,6 +15,7 @@ import org.apache.ratis.thirdparty.io.grpc.ServerCall;
 import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
 import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
 import org.apache.ratis.thirdparty.io.grpc.netty.NettyServerBuilder;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ConsensusPortRebindTest {
@@ -29,6 +30,7 @@ class ConsensusPortRebindTest {
 
     /** A reload closes the port and binds it again. */
     @Test
+    @Tag("full")
     void shouldBindAgainOnceThePortIsReleased() throws Exception {
         var address = new InetSocketAddress(InetAddress.getLoopbackAddress(), LocalNodes.freePort());
         try (var port = new ConsensusPort(address, Duration.ofMinutes(1), NO_CHECKS)) {

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Ratis commits later entries after rejecting one, and commits entries that were created in an earlier term. */
+@Tag("full")
 class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     private final NodeNetwork network = new NodeNetwork("a", Duration.ofSeconds(30));
     private final MemberIdentity identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
@@ -66,7 +67,6 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     }
 
     @Test
-    @Tag("full")
     void shouldNotApplyAnEntryAfterAHole() {
         createEntry("rejected");
         commit(createEntry("later"));
@@ -76,7 +76,6 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
     }
 
     @Test
-    @Tag("full")
     void shouldNotApplyAnEntryFromAnEarlierTerm() throws IOException {
         commit(createEntry("current"));
         byte[] stale = createEntry("stale");

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The unauthenticated health probes in each broker state. */
@@ -126,6 +127,7 @@ class HealthHttpRoutesTest {
     }
 
     @Test
+    @Tag("full")
     void shouldReportJournalFailureAndShutdown() {
         reasons = List.of(NotReadyReason.JOURNAL_FAILED);
         assertThat(text(get("/health/ready"))).contains("journal-failed");

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Unauthenticated health checks and metrics during resource alarms. */
+@Tag("full")
 class HealthEndpointIT {
 
     @TempDir
@@ -42,7 +43,6 @@ class HealthEndpointIT {
     }
 
     @Test
-    @Tag("full")
     void shouldBeLiveAndReady() throws Exception {
         try (SluiceMQ broker = start("");
                 HttpTestClient http = new HttpTestClient(broker).as(null, null)) {
@@ -55,7 +55,6 @@ class HealthEndpointIT {
     }
 
     @Test
-    @Tag("full")
     void shouldStayReadyWhileJournalIsFull() throws Exception {
         try (SluiceMQ broker = start("""
                 data: %s

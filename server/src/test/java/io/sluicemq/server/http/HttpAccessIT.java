@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /** HTTP authentication, authorization and malformed requests. */
+@Tag("full")
 class HttpAccessIT {
 
     private static SluiceMQ broker;
@@ -102,7 +103,6 @@ class HttpAccessIT {
     }
 
     @Test
-    @Tag("full")
     void shouldServeEveryDocumentedRoute() {
         http.get("/api/openapi.json").json().path("paths").forEachEntry((path, methods) -> {
             String filled = path.replace("{protocols}", "amqp").replaceAll("\\{[^}]*}", "x");
@@ -352,7 +352,6 @@ class HttpAccessIT {
 
     /** The server sends 100 Continue once it has reserved the memory for a body. */
     @Test
-    @Tag("full")
     void shouldKeepMemoryForTheBodiesOfOtherUsers() throws IOException {
         List<Socket> stalled = new ArrayList<>();
         try (SluiceMQ own = SluiceMQ.builder().port(0).httpPort(0)

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** Requests of RabbitMQ's provisioning tools, and the isolation of the tenants that they create. */
+@Tag("full")
 class HttpProvisioningIT {
 
     @TempDir
@@ -100,7 +101,6 @@ class HttpProvisioningIT {
     }
 
     @Test
-    @Tag("full")
     void shouldRevealNothingOfAnotherTenantOnAnyRoute() throws Exception {
         put("queues/shop/own", "{}");
         put("queues/%2F/classified", "{}");
@@ -130,7 +130,6 @@ class HttpProvisioningIT {
 
     /** The Terraform provider compares what it reads with what it has written. */
     @Test
-    @Tag("full")
     void shouldReturnPermissionsAsTheyWereWritten() {
         put("users/managed", "{'tags':'','password':''}");
         for (String regex : List.of("", ".*", "^.*$", "^$", "^(orders|amq[.]gen).*", "^{username}-", "regex:a", "#")) {

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
 /** Virtual hosts and settings that change at run time on a single broker. */
+@Tag("full")
 class RuntimeSettingsIT {
     @TempDir
     Path dir;
@@ -89,7 +90,6 @@ class RuntimeSettingsIT {
     }
 
     @Test
-    @Tag("full")
     void shouldApplyPoliciesToExistingQueuesAndKeepThemAfterACrash() throws Exception {
         restart("data", "");
         Channel channel = connect("/");
@@ -162,7 +162,6 @@ class RuntimeSettingsIT {
     }
 
     @Test
-    @Tag("full")
     void shouldRecoverVirtualHostsAndOverrides() throws Exception {
         restart("data", "");
         assertThat(http.put("/api/vhosts/shop", "{\"tags\":\"a, b\"}").status()).isEqualTo(201);
@@ -194,7 +193,6 @@ class RuntimeSettingsIT {
     }
 
     @Test
-    @Tag("full")
     void shouldDeleteEverythingInVirtualHostThatIsInUse() throws Exception {
         String yaml = """
                 users: [{name: guest, password: guest, role: administrator}]

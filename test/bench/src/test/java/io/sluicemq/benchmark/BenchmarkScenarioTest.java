@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.bench.BenchCommand;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -12,6 +13,7 @@ class BenchmarkScenarioTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("full")
     void shouldHaveOptionsThatTheLoadToolKnows(BenchmarkScenario scenario) {
         var parsed = BenchCommand.commandLine().parseArgs(scenario.options().toArray(String[]::new));
 

@@ -34,9 +34,10 @@ class EmbeddingDocsTest {
         }
     }
 
+    /** Omits the tags of the test tiers, which the guide does not show. */
     private static String read(Path file) {
         try {
-            return Files.readString(file);
+            return Files.readString(file).replaceAll("(?m)^ *(@Tag\\(.*|import .*\\.Tag;)$", "");
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

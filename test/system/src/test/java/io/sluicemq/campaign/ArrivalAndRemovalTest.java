@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 
 /** The address under which a message is delivered and retried, and the reason under which its removal is counted. */
+@Tag("full")
 class ArrivalAndRemovalTest {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -97,7 +98,6 @@ class ArrivalAndRemovalTest {
     }
 
     @Test
-    @Tag("full")
     void shouldRetryOnlyInTheQueueThatFailed() throws Exception {
         broker.reload(Set.of(new DivertRule("orders", "audit", false, false)));
         stomp.subscribe("orders", "/queue/orders", "ack", "client");

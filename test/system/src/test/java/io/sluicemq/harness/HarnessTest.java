@@ -38,6 +38,7 @@ class HarnessTest {
     }
 
     @Test
+    @Tag("full")
     void shouldKeepThePortAndTheDataOfAnEmbeddedBrokerOverARestart() throws Exception {
         try (EmbeddedBroker broker = EmbeddedBroker.startSmall(UnaryOperator.identity())) {
             useAllClients(broker);

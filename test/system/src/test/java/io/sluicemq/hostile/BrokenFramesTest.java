@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** An invalid frame in any connection state causes the correct error and one log line (AMQP 0-9-1 §4.2). */
+@Tag("full")
 class BrokenFramesTest {
 
     private static LeakCheckedBroker broker;
@@ -101,7 +102,6 @@ class BrokenFramesTest {
 
     @ParameterizedTest(name = "{1}, {0}")
     @MethodSource("wrongFramesInEachState")
-    @Tag("full")
     void shouldCloseWithErrorAndLogOnce(String state, String wrong) throws IOException {
         try (RawAmqp091Client peer = RawAmqp091Client.dial(broker.port())) {
             peer.send(RawFrames.join(STATES.get(state).toArray(byte[][]::new)));

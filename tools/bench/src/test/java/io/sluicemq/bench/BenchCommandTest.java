@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -121,6 +122,7 @@ class BenchCommandTest {
                 "--no-such-option",
                 "surplus"
             })
+    @Tag("full")
     void shouldRejectInvalidOptionWithExitCode2(String arguments) {
         int code = execute(arguments.split(" "));
 

@@ -13,6 +13,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -190,6 +191,7 @@ class Amqp010SessionIT {
     }
 
     @Test
+    @Tag("full")
     void shouldDelayADeletionWhileTheAlternateIsFull() {
         fillQueueWithAlternate("full", 1500, "x".repeat(1000));
         long delete = consumer.send(deleteWork());
@@ -290,6 +292,7 @@ class Amqp010SessionIT {
     }
 
     @Test
+    @Tag("full")
     void shouldCarryALargeBodyOfUndeclaredLength() {
         String body = "0123456789".repeat(150_000);
         producer.publish("", "q", false, body);
@@ -380,6 +383,7 @@ class Amqp010SessionIT {
 
     /** An exception on a loop fails the test, and so does anything that a dropped connection leaves behind. */
     @Test
+    @Tag("full")
     void shouldSurviveMutatedConversations() {
         Map<String, Object> headers = Map.of("n", 1, "list", List.of("a", Map.of("k", 2L)), "JMSXGroupID", "g");
         consumer.send(StructType.QUEUE_DECLARE

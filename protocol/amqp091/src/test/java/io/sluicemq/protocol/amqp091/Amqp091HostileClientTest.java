@@ -18,6 +18,7 @@ import java.util.Random;
 import java.util.function.Consumer;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import net.jqwik.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.helpers.NOPLogger;
 
@@ -73,6 +74,7 @@ class Amqp091HostileClientTest {
 
     /** Well-formed frames in any order and on any channel, before and after the handshake. */
     @Property(tries = 300)
+    @Tag("full")
     void shouldSurviveFramesInAnyOrder(@ForAll long seed) {
         Random random = new Random(seed);
         Amqp091TestPeer peer =

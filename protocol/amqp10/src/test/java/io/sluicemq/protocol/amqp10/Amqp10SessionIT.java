@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Sessions and their windows (1.0 §2.5, §2.7.2, §2.7.8). */
+@Tag("full")
 class Amqp10SessionIT {
 
     private final Amqp10BrokerFixture lab = new Amqp10BrokerFixture();
@@ -238,7 +239,6 @@ class Amqp10SessionIT {
 
     /** C055: transfer IDs and delivery IDs wrap around. */
     @Test
-    @Tag("full")
     void shouldHandleSerialNumberWraparound() {
         long start = 0xFFFF_FFFFL - 9;
         peer.send(0, Amqp10TestPeer.begin().setNextOutgoingId(start));
@@ -307,7 +307,6 @@ class Amqp10SessionIT {
 
     /** Attach frames are retained for the link's lifetime and count against the connection's limit. */
     @Test
-    @Tag("full")
     void shouldRefuseLinksThatTakeTooMuchMemory() {
         peer.begin(0);
         for (int i = 0; i < 400; i++) {

@@ -35,6 +35,7 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SessionError;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -333,6 +334,7 @@ class Amqp10TransactionTest {
 
     /** Commits block while the address is full. */
     @Test
+    @Tag("full")
     void shouldLimitBlockedCommits() {
         Amqp10BrokerFixture full = new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("full")
                 .with(MAX_SIZE_MESSAGES, 1L)

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Messages that arrive in chunks, with a 64 MiB message memory limit. */
+@Tag("full")
 class LargeTransferIT {
 
     private static final int MIB = 1 << 20;
@@ -166,7 +167,6 @@ class LargeTransferIT {
     }
 
     @Test
-    @Tag("full")
     void shouldPauseReadingWhileAPeerSpendsRevokedCreditDuringAnAlarm() {
         Amqp10TestPeer sender = connect();
         assertThat(sender.attachSender(0, "q")).isGreaterThan(80);

@@ -31,6 +31,7 @@ import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Transfers of a peer, and how they are settled (1.0 §2.6.10 to §2.6.12, §2.6.14, §2.7.5, §2.8.2, §2.8.3). */
@@ -87,6 +88,7 @@ class TransferTest {
 
     /** Bodies around the sizes where one, two or three frames are needed for them. */
     @Test
+    @Tag("full")
     void shouldSendMessagesOfEverySizeAroundFrameBorders() {
         Amqp10TestPeer small =
                 Amqp10TestPeer.opened(lab, 0, Amqp10BrokerFixture.OPTIONS, Amqp10TestPeer.open().setMaxFrameSize(512));

@@ -18,6 +18,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A subscriber receives the value that a topic had when it subscribed, and then each change once. */
+@Tag("full")
 class RetainedSnapshotTest extends MqttFixture {
     private static final int TOPICS = 900;
 
@@ -101,7 +102,6 @@ class RetainedSnapshotTest extends MqttFixture {
 
     @ParameterizedTest
     @CsvSource({"0, false", "2, false", "0, true", "2, true"})
-    @Tag("full")
     void shouldKeepTheOrderOfATopicUnderAnySchedule(int qos, boolean subscribedBefore) {
         int last = 30;
         for (int seed = 0; seed < 40; seed++) {

@@ -22,9 +22,11 @@ import org.apache.qpid.jms.JmsQueue;
 import org.apache.qpid.jms.JmsTopic;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Dead-letter and expiry settings on queues auto-created by Qpid JMS. */
+@Tag("full")
 class JmsDeadLettersTest {
 
     private static final int ATTEMPTS = 3;

@@ -34,12 +34,14 @@ import org.apache.qpid.protonj2.client.exceptions.ClientLinkRemotelyClosedExcept
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnClose;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnNoMessages;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Sources and targets with protonj2-client: queues, dynamic nodes, topics, subscriptions and the anonymous relay. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has other addresses")
+@Tag("full")
 class ProtonTerminiTest {
 
     private static SenderOptions toTopic() {

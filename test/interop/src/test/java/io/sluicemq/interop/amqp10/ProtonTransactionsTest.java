@@ -41,6 +41,7 @@ class ProtonTransactionsTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     @Spec({"1.0 §4.2", "1.0 §4.3", "1.0 §4.4.1", "1.0 §4.4.4"})
+    @Tag("full")
     void shouldBeAtomic(boolean commits, InteropFixture lab) throws Exception {
         String a = ProtonClient.queue(lab);
         String b = ProtonClient.queue(lab);

@@ -33,6 +33,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * broker, so each case has its own.
  */
 @Timeout(60)
+@Tag("full")
 class BlockedDestinationTest {
 
     private static final String BLOCKED = "blocked";
@@ -131,7 +132,6 @@ class BlockedDestinationTest {
         shouldSendAndCommitToAnotherQueue(ContractClient.STOMP, cause, AckMode.AUTO);
     }
 
-    @Tag("full")
     @ParameterizedTest
     @MethodSource("cases")
     void shouldSendAndCommitToAnotherQueue(ContractClient client, Cause cause, AckMode mode) throws Exception {
@@ -158,7 +158,6 @@ class BlockedDestinationTest {
     /** The free queue is a logger of all topics, so the blocked messages are routed to it too. MQTT has no transactions. */
     @ParameterizedTest
     @EnumSource
-    @Tag("full")
     void shouldPublishToAnotherTopicOverMqtt(Cause cause) throws Exception {
         block(cause);
         try (RawMqttClient gateway = new RawMqttClient(broker.amqpPort(), 5, ContractFixture.TIMEOUT)) {

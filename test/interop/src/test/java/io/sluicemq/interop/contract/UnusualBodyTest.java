@@ -8,10 +8,12 @@ import jakarta.jms.Message;
 import jakarta.jms.StreamMessage;
 import jakarta.jms.TextMessage;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Bodies of Core and OpenWire that the usual encoding of another protocol cannot hold. */
+@Tag("full")
 class UnusualBodyTest {
     @AutoClose
     private static final ContractBroker BROKER = new ContractBroker();

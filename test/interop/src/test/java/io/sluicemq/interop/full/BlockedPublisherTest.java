@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,6 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Blocked RabbitMQ Java publishers, released by freed capacity, a close from either side or connection loss. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has no blocking address limit")
+@Tag("full")
 class BlockedPublisherTest {
 
     private static final int LIMIT = 50;

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Threads share the channels of one connection, as with Spring's {@code RabbitTemplate}, and some of them are blocked. */
 @Timeout(120)
+@Tag("full")
 class ChannelPoolTest {
     private static final int MESSAGES = 500;
 
@@ -73,7 +74,6 @@ class ChannelPoolTest {
     }
 
     @Test
-    @Tag("full")
     void shouldContinueBesideAFullQueue() throws Exception {
         start(EmbeddedBroker.start(builder -> builder));
         lab.limit(AddressOptions.match(blocked).maxSizeMessages(5).fullPolicy(AddressFullPolicy.BLOCK));
@@ -91,7 +91,6 @@ class ChannelPoolTest {
     }
 
     @Test
-    @Tag("full")
     void shouldContinueBesideAQueueAtItsDiskShare() throws Exception {
         start(EmbeddedBroker.start(builder -> builder.storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
                 .storage(StorageConfigKeys.STORAGE_MAX_SIZE, 64L << 20)));

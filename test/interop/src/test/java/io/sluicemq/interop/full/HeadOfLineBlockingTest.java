@@ -115,6 +115,7 @@ class HeadOfLineBlockingTest {
 
     @Test
     @Spec({"0-9-1 §4.2.7", "0-9-1 channel.flow"})
+    @Tag("full")
     void shouldKeepABlockedConnectionAlive(InteropFixture lab) throws Exception {
         String full = lab.queue();
         lab.limit(AddressOptions.match(full).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK));

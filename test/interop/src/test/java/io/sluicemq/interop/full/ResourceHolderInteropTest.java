@@ -30,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Large transactions and selective resource alarms, as the standard clients experience them. */
+@Tag("full")
 class ResourceHolderInteropTest {
 
     private static final long BUDGET = 8 << 20;
@@ -61,7 +62,6 @@ class ResourceHolderInteropTest {
     }
 
     @Test
-    @Tag("full")
     void shouldCommitMoreThanMemoryAndRefuseMoreThanTheLimitOverJms() throws Exception {
         try (SluiceMQ broker = smallBroker().data(data).start();
                 var connection = connectJms(broker)) {
@@ -120,7 +120,6 @@ class ResourceHolderInteropTest {
     }
 
     @Test
-    @Tag("full")
     void shouldServeBystandersWhileManyConnectionsAreBlocked() throws Exception {
         List<Connection> blocked = new ArrayList<>();
         try (SluiceMQ broker = smallBroker().start();

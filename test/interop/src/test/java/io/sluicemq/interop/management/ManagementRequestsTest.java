@@ -41,6 +41,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** The management messages of Artemis and ActiveMQ, as their clients send them. */
+@Tag("full")
 class ManagementRequestsTest extends ManagedBroker {
 
     /** Sends a request, and returns the consumer of its replies. */
@@ -111,7 +112,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldServeTheJmsManagementHelperWithALargeReply() throws Exception {
         Channel channel = channel("app", "/");
         for (int i = 0; i < 500; i++) {
@@ -133,7 +133,6 @@ class ManagementRequestsTest extends ManagedBroker {
 
     @ParameterizedTest
     @EnumSource
-    @Tag("full")
     void shouldApplyRolesAndPermissionsOnEveryProtocol(Client client) throws Exception {
         Session app = session(client, "app");
         send(app, "orders", 2);
@@ -154,7 +153,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldNotTakeMalformedArgumentsForAnEmptyFilter() throws Exception {
         Session session = session(Client.CORE, "operator");
         send(session, "orders", 2);
@@ -173,7 +171,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldLimitTheSizeOfARequestAlsoIfItIsCompressed() throws Exception {
         Connection connection = connect(Client.OPENWIRE, "operator");
         Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
@@ -189,7 +186,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldRetryDeadLettersAndNotMoveThemToAReplyAddress() throws Exception {
         Channel channel = channel("operator", "/");
         channel.queueDeclare("dead", true, false, false, null);
@@ -210,7 +206,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldNotRetryToADestinationThatTheSenderHasForged() throws Exception {
         Channel operator = channel("operator", "/");
         operator.queueDeclare("own.dead", true, false, false, null);
@@ -231,7 +226,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldLimitBlockedOperationsAndStillAnswerQueries() throws Exception {
         Session session = session(Client.CORE, "operator");
         send(session, "small", 1);
@@ -252,7 +246,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldServeARequestAtTheCommitAndReplyDirectly() throws Exception {
         Channel channel = channel("operator", "/");
         channel.queueDeclare("q", true, false, false, null);
@@ -273,7 +266,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldNotReplyWhereTheRequesterMayNotWrite() throws Exception {
         Channel channel = channel("app", "/");
         channel.queueDeclare("orders", true, false, false, null);
@@ -288,7 +280,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldReplyWithStatistics() throws Exception {
         Session session = session(Client.OPENWIRE, "monitor");
         send(session, "orders.a", 1);
@@ -314,7 +305,6 @@ class ManagementRequestsTest extends ManagedBroker {
     }
 
     @Test
-    @Tag("full")
     void shouldBrowseAndCancelScheduledMessages() throws Exception {
         Session session = session(Client.OPENWIRE, "operator");
         session.createConsumer(session.createTopic("prices"));

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The state of sessions across a restart. */
+@Tag("full")
 class MqttRestartTest {
     @TempDir
     Path data;
@@ -154,7 +155,6 @@ class MqttRestartTest {
     }
 
     @Test
-    @Tag("full")
     void shouldKeepLongTopicsAndFilters() throws Exception {
         List<String> topics = List.of("a/" + "é".repeat(149), "b" + "/level".repeat(255), "c".repeat(0xFFFF));
         String willTopic = "w".repeat(20_000);

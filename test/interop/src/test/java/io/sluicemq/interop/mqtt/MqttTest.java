@@ -35,6 +35,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** MQTT packet by packet. Clauses refer to MQTT 5.0. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class MqttTest {
     static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("contract.timeout", 15));
     private static final int QOS1 = 2;
@@ -202,7 +203,6 @@ class MqttTest {
     }
 
     @Test
-    @Tag("full")
     void shouldPublishAWillUnlessTheClientDisconnectsOrReturnsInTime() throws IOException {
         RawMqttClient watcher = subscriber(t, 0);
         connect(t, true, "", new Will(0, "", t, "disconnected"), false).disconnect();

@@ -20,12 +20,14 @@ import java.util.Map;
 import org.apache.activemq.ActiveMQSession;
 import org.apache.activemq.command.ActiveMQQueue;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @DisabledOnRabbitMq("OpenWire")
+@Tag("full")
 class OpenWireConsumerTest extends OpenWireTestBase {
     private String name;
     private Queue queue;

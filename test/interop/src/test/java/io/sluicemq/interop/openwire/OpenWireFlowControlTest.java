@@ -71,6 +71,7 @@ class OpenWireFlowControlTest extends OpenWireTestBase {
     }
 
     @Test
+    @Tag("full")
     void shouldRejectAFloodWithoutAWindowIfConfigured() throws Exception {
         String full = lab.queue();
         lab.limit(blocking(full).uncooperativeProducers(UncooperativeProducerAction.CLOSE_CHANNEL));

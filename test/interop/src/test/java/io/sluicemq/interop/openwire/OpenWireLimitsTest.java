@@ -38,6 +38,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @DisabledOnRabbitMq("OpenWire")
+@Tag("full")
 class OpenWireLimitsTest extends OpenWireTestBase {
     private static ActiveMQConnection login(SluiceMQ broker, String user) throws JMSException {
         String url = "tcp://127.0.0.1:" + broker.amqpPort();
@@ -90,7 +91,6 @@ class OpenWireLimitsTest extends OpenWireTestBase {
     }
 
     @Test
-    @Tag("full")
     void shouldConsumeOnAConnectionThatAnAlarmBlocks() throws Exception {
         try (BrokerWarningLog log = BrokerWarningLog.listen();
                 SluiceMQ broker =

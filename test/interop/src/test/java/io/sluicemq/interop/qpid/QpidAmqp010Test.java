@@ -32,6 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Both address syntaxes and the options of this client over AMQP 0-10. The contract suite covers standard JMS. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("does not speak AMQP 0-10")
+@Tag("full")
 class QpidAmqp010Test {
 
     private static final long WAIT = 20_000;
@@ -72,7 +73,6 @@ class QpidAmqp010Test {
                 "ADDR:amq.fanout",
                 "ADDR:amq.match"
             })
-    @Tag("full")
     void shouldResolveAnAddress(String template, InteropFixture lab) throws Exception {
         String address = template.replace("NAME", lab.deleteAfterTest(lab.name("address")));
         Session session = session(lab, "");
@@ -135,7 +135,6 @@ class QpidAmqp010Test {
     }
 
     @Test
-    @Tag("full")
     void shouldStreamMoreThanTheReplayBuffer(InteropFixture lab) throws Exception {
         Session session = session(lab, "");
         Queue queue = session.createQueue(lab.queue());

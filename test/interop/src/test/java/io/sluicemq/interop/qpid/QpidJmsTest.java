@@ -24,12 +24,14 @@ import javax.jms.Session;
 import javax.jms.TextMessage;
 import javax.jms.Topic;
 import org.apache.qpid.QpidException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Binding URLs and options of this client over AMQP 0-9-1. The contract suite covers the standard JMS features. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class QpidJmsTest {
 
     private static final long WAIT = 5_000;

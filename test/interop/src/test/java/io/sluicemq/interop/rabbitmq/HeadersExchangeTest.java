@@ -16,6 +16,7 @@ import java.util.Date;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Routing by headers. */
 @ExtendWith(InteropExtension.class)
 @Spec("0-9-1 §3.1.3.4")
+@Tag("full")
 class HeadersExchangeTest {
 
     static Stream<Arguments> cases() {

@@ -26,11 +26,13 @@ class ClusterSimulationTest {
 
     /** In this run, a deposed member starts its engine after an interrupted catch-up. */
     @Test
+    @Tag("full")
     void shouldTolerateAFailedRecoveryInAnEpochThatHasEnded() {
         assertThat(ClusterSimulation.run(1_798_450_131_924L, STEPS, PlantedFault.NONE).confirmed()).isPositive();
     }
 
     @Test
+    @Tag("full")
     void shouldRepeatARunFromItsSeed() {
         assertThat(ClusterSimulation.run(7, STEPS, PlantedFault.NONE))
                 .isEqualTo(ClusterSimulation.run(7, STEPS, PlantedFault.NONE));

@@ -42,6 +42,7 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Runs the commands against a real admin socket with stubbed responses. */
+@Tag("full")
 class AdminCommandsIT {
 
     private static final JsonMapper JSON = JsonMapper.builder().build();
@@ -138,7 +139,6 @@ class AdminCommandsIT {
     }
 
     @Test
-    @Tag("full")
     void shouldNameTheLargestHolders() {
         var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders", true, false);
         var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");

@@ -47,6 +47,7 @@ class AmqpEndpointIT {
     }
 
     @Test
+    @Tag("full")
     void shouldReportNonAmqpServer() throws Exception {
         try (ServerSocket http = serveHttpErrors(new ServerSocket(0, 9, InetAddress.getLoopbackAddress()))) {
             int port = http.getLocalPort();

@@ -13,6 +13,7 @@ import net.jqwik.api.Arbitrary;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import net.jqwik.api.Tag;
 import net.jqwik.api.constraints.IntRange;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -178,6 +179,7 @@ class BasicPropertiesTest {
     // ---- editing -----------------------------------------------------------------------------------------------
 
     @Property(tries = 500)
+    @Tag("full")
     void shouldPreserveUneditedBytes(
             @ForAll("tables") Map<String, Object> table, @ForAll("tables") Map<String, Object> edits,
             @ForAll @IntRange(max = 1) int removed) {

@@ -26,6 +26,7 @@ import net.jqwik.api.Arbitrary;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.Provide;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -154,6 +155,7 @@ class FieldTableTest {
 
     @ParameterizedTest
     @ValueSource(chars = {'A', 'F'})
+    @Tag("full")
     void shouldBoundNesting(char type) {
         byte[] deepest = nested(type, FieldTable.MAX_DEPTH - 1);
         FieldTable.validate(deepest, 0, deepest.length);

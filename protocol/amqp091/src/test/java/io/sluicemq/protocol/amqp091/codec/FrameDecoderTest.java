@@ -11,6 +11,7 @@ import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -229,6 +230,7 @@ class FrameDecoderTest {
     /** All client methods with a truncated or padded payload in a well-formed frame. */
     @ParameterizedTest
     @MethodSource("io.sluicemq.protocol.amqp091.codec.HostileFramesFuzz#corpus")
+    @Tag("full")
     void shouldFaultOnEveryTruncatedPayload(byte[] frame) {
         RawFrame whole = RawFrame.all(frame).get(0);
         int classId = whole.method() >>> 16;

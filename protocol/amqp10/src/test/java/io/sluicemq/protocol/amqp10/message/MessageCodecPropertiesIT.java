@@ -19,6 +19,7 @@ import org.apache.qpid.protonj2.types.messaging.DeliveryAnnotations;
 import org.apache.qpid.protonj2.types.messaging.Header;
 
 /** Generated valid and invalid messages (AMQP 1.0 part 3 §3.2). */
+@Tag("full")
 final class MessageCodecPropertiesIT {
 
     private static final long NOW = 1_700_000_000_000L;
@@ -45,7 +46,6 @@ final class MessageCodecPropertiesIT {
     }
 
     @Property(tries = 500)
-    @Tag("full")
     void shouldPreserveAllSectionsExceptHeader(@ForAll("messages") byte[] encoded) throws MalformedMessageException {
         Message message = read(encoded);
 
@@ -140,7 +140,6 @@ final class MessageCodecPropertiesIT {
     }
 
     @Property(tries = 3000)
-    @Tag("full")
     void shouldRejectOrParseAnyMutation(
             @ForAll("messages") byte[] encoded,
             @ForAll @IntRange(max = 10_000) int place,

@@ -11,10 +11,12 @@ import java.util.stream.IntStream;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Two connections attach to one subscription under random schedules. Each gets one response, and they agree. */
+@Tag("full")
 class SubscriptionScheduleTest {
 
     static List<Integer> seeds() {
