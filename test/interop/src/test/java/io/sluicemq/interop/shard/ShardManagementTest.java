@@ -126,7 +126,7 @@ class ShardManagementTest {
             names.add(owners.get(i % 2).queueDeclare().getQueue());
         }
 
-        assertThat(column(b.get("queues?name=amq.gen&columns=name"), "name"))
+        assertThat(column(b.get("queues?name=amq.gen&sort=name&columns=name"), "name"))
                 .isSorted().doesNotHaveDuplicates().containsAll(names);
         for (Channel owner : owners) {
             owner.getConnection().close();
@@ -232,7 +232,8 @@ class ShardManagementTest {
             HttpResponse<String> list = b.send("GET", "/api/queues?name=partial", "");
             assertThat(list.headers().firstValue("SluiceMQ-Partial").orElseThrow()).startsWith("shard a: ");
             assertThat(column(ShardOperator.json(list), "messages")).containsExactly("4");
-            assertThat(b.run(new ListResourcesCommand(), "queues").err()).startsWith("Partial result, without shard a");
+            assertThat(b.run(new ListResourcesCommand(), "queues", "--all-vhosts").err())
+                    .startsWith("Partial result, without shard a");
             assertThat(b.run(new ListResourcesCommand(), "shards").out()).containsPattern("\na +unavailable +yes")
                     .containsPattern("\nc +running .*not connected to a");
             assertThat(b.run(new WhyBlockedCommand()).out()).contains("Shard a is unavailable", "messages wait");
