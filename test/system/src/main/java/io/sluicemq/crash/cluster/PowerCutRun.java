@@ -50,8 +50,8 @@ final class PowerCutRun implements AutoCloseable {
     void start(Path program, FaultDevice.FileSystem type) throws IOException, InterruptedException {
         for (String node : cluster.nodes) {
             devices.put(node, new FaultDevice(program, cluster.data(node), type, DEVICE_MEBIBYTES));
-            DurableFiles.replace(cluster.data(node).resolve("users.yaml"), "users: [{name: ann}]".getBytes(UTF_8));
         }
+        Files.createDirectory(cluster.data(ClusterProcesses.REMOTE)); // without a users file, so that guest exists
         cluster.startAll();
         cluster.start(ClusterProcesses.REMOTE);
         if (cluster.nodes.size() > 1) {

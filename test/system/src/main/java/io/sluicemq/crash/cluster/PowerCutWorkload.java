@@ -29,7 +29,8 @@ import java.util.stream.Collectors;
 final class PowerCutWorkload implements AutoCloseable {
     private static final String BRIDGE = """
             bridges:
-              - {name: %s, queues: [%<s], forward: always, urls: [%s], max-retry-interval: 200ms}
+              - {name: %s, queues: [%<s], forward: always, urls: [%s], user: guest, password: guest,
+                 max-retry-interval: 200ms}
             """;
     private static final int PAUSE_MILLIS = 100;
 
