@@ -14,7 +14,7 @@ import java.util.Locale;
  */
 final class FaultDevice implements AutoCloseable {
     enum FileSystem {
-        EXT4("mkfs.ext4 -q -m 0 -N 4096 -E nodiscard,lazy_itable_init=0"),
+        EXT4("mkfs.ext4 -q -b 4096 -m 0 -N 4096 -E nodiscard,lazy_itable_init=0"),
         XFS("mkfs.xfs -q -K");
 
         private final String format;
