@@ -18,7 +18,7 @@ final class ChecksummedFile {
         if (!Files.exists(file)) {
             throw new CorruptMemberException(file, "is missing");
         }
-        byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
+        byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : DurableFiles.read(file);
         byte[] content = Arrays.copyOf(stored, Math.max(0, stored.length - Integer.BYTES));
         if (content.length == 0 || !Arrays.equals(stored, withChecksum(content))) {
             throw new CorruptMemberException(file, "has an invalid checksum");

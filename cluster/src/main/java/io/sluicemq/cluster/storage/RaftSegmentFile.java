@@ -3,6 +3,7 @@ package io.sluicemq.cluster.storage;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -56,7 +57,7 @@ record RaftSegmentFile(Path path, long first, long last) {
     }
 
     Content read() throws IOException {
-        byte[] bytes = Files.readAllBytes(path);
+        byte[] bytes = DurableFiles.read(path);
         List<LogEntryProto> entries = new ArrayList<>();
         int position = 0;
         if (Arrays.equals(Arrays.copyOf(bytes, HEADER.length), HEADER)) {

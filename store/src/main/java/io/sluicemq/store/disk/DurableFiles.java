@@ -1,6 +1,7 @@
 package io.sluicemq.store.disk;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -23,6 +24,15 @@ public final class DurableFiles {
     public static void sync(Path path) throws IOException {
         try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
+        }
+    }
+
+    /** Reads a whole file that has checksums, so that a bad sector counts as corruption; see {@link DiskFile#read}. */
+    public static byte[] read(Path path) throws IOException {
+        try (DiskFile file = new FileSystemDisk(path.resolveSibling(".")).openReadOnly(path.getFileName().toString())) {
+            ByteBuffer bytes = ByteBuffer.allocate(Math.toIntExact(file.sizeBytes()));
+            file.read(bytes, 0);
+            return bytes.array();
         }
     }
 

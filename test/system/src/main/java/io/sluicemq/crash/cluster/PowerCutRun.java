@@ -1,9 +1,6 @@
 package io.sluicemq.crash.cluster;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.sluicemq.store.JournalInspector;
-import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.testkit.ClusterHistory;
 import java.io.IOException;
 import java.io.PrintStream;
