@@ -6,7 +6,7 @@ import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.LoopQueues;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -151,8 +151,8 @@ class SlowConsumerSettingsResolverProperties {
         private SlowConsumerSettings ruleOf(String name) {
             List<SlowConsumerSettings> found = new ArrayList<>();
             for (int i = 0; i < 2; i++) {
-                LoopContext context = broker.engine.context(i);
-                broker.loops.get(i).execute(() -> context.queues().all().stream()
+                LoopQueues queues = broker.engine.context(i).queues();
+                broker.loops.get(i).execute(() -> queues.all().stream()
                         .filter(queue -> queue.name().equals(name))
                         .map(Queue::slowConsumerSettings)
                         .forEach(found::add));

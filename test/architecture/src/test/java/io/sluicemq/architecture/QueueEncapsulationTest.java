@@ -31,12 +31,13 @@ class QueueEncapsulationTest {
                 .check(ProductionCode.CLASSES);
     }
 
+    /** A session sets the owner of its consumer before the queue receives it. */
     @Test
     void shouldChangeEntriesAndConsumersOnlyInsideTheQueue() {
         noClasses().that().resideOutsideOfPackages(INSIDE)
                 .should().callMethodWhere(describe("the method sets a field of a queue entry or consumer",
                         call -> call.getTargetOwner().getPackageName().equals(QUEUE + ".entry")
-                                && call.getName().matches("(set|add)[A-Z].*")))
+                                && call.getName().matches("(set|add)(?!Owner)[A-Z].*")))
                 .check(ProductionCode.CLASSES);
     }
 
