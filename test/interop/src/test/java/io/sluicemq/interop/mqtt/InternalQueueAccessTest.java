@@ -10,7 +10,9 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.harness.EmbeddedBroker;
 import io.sluicemq.harness.RawMqttClient;
+import io.sluicemq.harness.RealClients;
 import io.sluicemq.server.SluiceMQ;
 import java.io.IOException;
 import java.net.URI;
@@ -75,21 +77,20 @@ class InternalQueueAccessTest {
 
     @Test
     void shouldRefuseANarrowUserOverAmqpAndHttp(@TempDir Path data) throws Exception {
-        try (SluiceMQ started = SluiceMQ.builder().port(0).httpPort(0).data(data).user("root", "secret")
-                .role("root", AdminRole.ADMINISTRATOR).start()) {
-            broker = started;
+        try (EmbeddedBroker started = EmbeddedBroker.start(data,
+                builder -> builder.httpPort(0).user("root", "secret").role("root", AdminRole.ADMINISTRATOR))) {
+            broker = started.server();
             addUser("operator");
             addUser("ann");
             assertThat(http("root", "PUT", "topic-permissions/%2F/ann",
                     "{'exchange': 'amq.topic', 'write': '^ann[.]', 'read': '^ann[.]'}")).isLessThan(300);
-            RawMqttClient device = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT);
+            RawMqttClient device = new RawMqttClient(started, 5, MqttTest.TIMEOUT);
             device.connect("device", true, RawMqttClient.KEEP_SESSION, null, "root", "secret");
             device.send("bob/state", RETAINED_QOS_1, "private");
             device.subscribe("bob/commands", 1, "");
             device.subscribe("$share/g/bob/jobs", 1, "");
-            ConnectionFactory factory = new ConnectionFactory();
+            ConnectionFactory factory = RealClients.rabbitMq(started);
             factory.setUri(broker.amqpUri("ann", "secret", "/"));
-            factory.setAutomaticRecoveryEnabled(false);
             factory.setHandshakeTimeout(60_000);
 
             try (Connection ann = factory.newConnection()) {
