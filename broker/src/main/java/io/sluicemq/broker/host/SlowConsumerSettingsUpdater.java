@@ -47,7 +47,7 @@ final class SlowConsumerSettingsUpdater {
 
     private void load(AddressSettings next, RoutingTable<QueueProxy> table) {
         settings = next;
-        topics = next.hasSlowConsumerSettings() ? new TopicBindingCounter(next.topics(), table) : null;
+        topics = next.hasSlowConsumerSettings() ? new TopicBindingCounter(next, table) : null;
     }
 
     void settings(AddressSettings next, RoutingTable<QueueProxy> table) {
@@ -112,8 +112,7 @@ final class SlowConsumerSettingsUpdater {
     }
 
     private AppliedSettings resolve(Queue queue, TopicBindingCounter topics) {
-        SlowConsumerSettings byName = settings.ruleOf(queue.spec()).slowConsumer();
-        SlowConsumerSettings rule = byName != null ? byName : topics.rule(queue.name());
+        SlowConsumerSettings rule = settings.slowConsumerSettingsOf(queue.spec(), topics.rule(queue.name()));
         return rule == null ? NONE : new AppliedSettings(rule, kind(queue, topics.has(queue.name())));
     }
 

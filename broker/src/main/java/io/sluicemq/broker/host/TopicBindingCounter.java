@@ -5,6 +5,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import java.util.HashMap;
@@ -36,11 +37,11 @@ final class TopicBindingCounter {
         }
     }
 
-    private final SlowConsumerTopicRules rules;
+    private final AddressSettings settings;
     private final Map<String, BindingCounts> queues = new HashMap<>();
 
-    TopicBindingCounter(SlowConsumerTopicRules rules, RoutingTable<?> table) {
-        this.rules = rules;
+    TopicBindingCounter(AddressSettings settings, RoutingTable<?> table) {
+        this.settings = settings;
         for (Exchange<?> exchange : table.exchanges()) {
             if (exchange.type() == ExchangeType.TOPIC) {
                 exchange.bindings().forEach(this::count);
@@ -51,7 +52,7 @@ final class TopicBindingCounter {
     private void count(Binding binding) {
         if (binding.kind() == Binding.Kind.QUEUE) {
             queues.computeIfAbsent(binding.destination(), name -> new BindingCounts())
-                    .add(rules.firstCovering(binding.routingKey()), 1);
+                    .add(settings.topicRulesOf(binding.destination()).firstCovering(binding.routingKey()), 1);
         }
     }
 
@@ -66,7 +67,7 @@ final class TopicBindingCounter {
     void unbound(Binding binding, RoutingTable<?> before) {
         BindingCounts counts = queues.get(binding.destination());
         if (counts != null && binding.kind() == Binding.Kind.QUEUE && before.typeOf(binding) == ExchangeType.TOPIC) {
-            counts.add(rules.firstCovering(binding.routingKey()), -1);
+            counts.add(settings.topicRulesOf(binding.destination()).firstCovering(binding.routingKey()), -1);
             if (counts.all == 0) {
                 queues.remove(binding.destination());
             }
@@ -88,6 +89,6 @@ final class TopicBindingCounter {
         BindingCounts counts = queues.get(queue);
         return counts == null || counts.byRule.isEmpty()
                 ? null
-                : rules.rules().get(counts.byRule.firstKey()).consumer();
+                : settings.topicRulesOf(queue).rules().get(counts.byRule.firstKey()).consumer();
     }
 }

@@ -18,6 +18,7 @@ import io.sluicemq.base.Quota;
 import io.sluicemq.base.RateLimiter;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.routing.RoutingRules;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules.TopicRule;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -61,6 +62,7 @@ public final class AddressSettings {
 
     private final List<AddressRule> rules;
     private final SlowConsumerTopicRules topics;
+    private final SlowConsumerTopicRules subscriptionTopics;
     private final RoutingRules routing;
     private final Map<String, VirtualHostPolicies> policies;
     /** By {@link WildcardPattern#literalPrefix}, so that a lookup skips unrelated rules. Most specific first. */
@@ -104,7 +106,13 @@ public final class AddressSettings {
         this.deadLetterQueues = targets.stream().filter(target -> TargetTemplate.of(target) == null)
                 .collect(Collectors.toUnmodifiableSet());
         this.templates = targets.stream().flatMap(target -> Stream.ofNullable(TargetTemplate.of(target))).toList();
-        this.byPrefix = index(rules);
+        List<Entry> entries = entriesOf(rules);
+        this.byPrefix = entries.stream().collect(Collectors.groupingBy(entry -> entry.pattern().literalPrefix()));
+        this.subscriptionTopics = new SlowConsumerTopicRules(Stream.concat(
+                entries.stream().filter(entry -> entry.type() != RoutingType.ANYCAST)
+                        .flatMap(entry -> Stream.ofNullable(entry.rule().slowConsumer())
+                                .map(consumer -> new TopicRule(entry.pattern().toString(), consumer))),
+                topics.rules().stream()).toList());
         this.histories = rules.stream().filter(HistorySettings::isSetBy)
                 .map(rule -> HistorySettings.of(AddressRule.merge(List.of(rule, ruleOf(rule.match())))))
                 .filter(history -> history.maxAgeMillis() > 0).toList();
@@ -113,7 +121,7 @@ public final class AddressSettings {
         this.limitsTopicExchange = merge(exchange).limits().hasLimit() && !sizeEntry(exchange).startsWithWildcard();
     }
 
-    private static Map<String, List<Entry>> index(List<AddressRule> rules) {
+    private static List<Entry> entriesOf(List<AddressRule> rules) {
         List<Entry> entries = new ArrayList<>();
         Set<String> seen = new HashSet<>();
         for (AddressRule rule : rules) {
@@ -135,7 +143,7 @@ public final class AddressSettings {
         // The sort is stable: ties keep their configured order.
         entries.sort(Comparator.comparing(Entry::pattern, WildcardPattern.MOST_SPECIFIC_FIRST)
                 .thenComparing(entry -> entry.type() == null));
-        return entries.stream().collect(Collectors.groupingBy(entry -> entry.pattern().literalPrefix()));
+        return entries;
     }
 
     public List<AddressRule> rules() {
@@ -153,6 +161,11 @@ public final class AddressSettings {
 
     public SlowConsumerTopicRules topics() {
         return topics;
+    }
+
+    /** Returns the rules for a queue's topic bindings. A subscription of several topics inherits their settings too. */
+    public SlowConsumerTopicRules topicRulesOf(String queue) {
+        return QueueKind.ofName(queue).defaults() == QueueKind.Defaults.ALWAYS ? subscriptionTopics : topics;
     }
 
     public VirtualHostPolicies policiesOf(String virtualHost) {
@@ -180,18 +193,9 @@ public final class AddressSettings {
 
     /** Returns whether the queue subscribes to several topics, which may have dead-letter settings of their own. */
     boolean deadLettersByTopic(QueueSpec queue) {
-        return queue.isSubscription() && !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
-                && rules.stream().anyMatch(rule -> !rule.match().equals("#") && (rule.has(DEAD_LETTER_ADDRESS)
-                        || rule.has(EXPIRY_ADDRESS) || rule.has(NON_DURABLE_DEAD_LETTERS)));
-    }
-
-    /** Returns such a queue as a subscription of one topic, or the queue itself if the topic changes nothing. */
-    public QueueSpec asSubscriptionOf(String topic, QueueSpec queue) {
-        QueueSpec subscription = queue.with(QueueSpec.SUBSCRIPTION_TOPIC, topic);
-        AddressRule own = merge(matching(queue));
-        AddressRule inherited = merge(matching(subscription));
-        return Stream.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS, NON_DURABLE_DEAD_LETTERS)
-                .allMatch(key -> own.sourceOf(key).equals(inherited.sourceOf(key))) ? queue : subscription;
+        return queue.kind().defaults() == QueueKind.Defaults.ALWAYS && (!templates.isEmpty()
+                || rules.stream().anyMatch(rule -> !rule.match().equals("#") && (rule.has(DEAD_LETTER_ADDRESS)
+                        || rule.has(EXPIRY_ADDRESS) || rule.has(NON_DURABLE_DEAD_LETTERS))));
     }
 
     /** Returns the merged rules of a topic. */
@@ -358,12 +362,19 @@ public final class AddressSettings {
     }
 
     public boolean hasSlowConsumerSettings() {
-        return !topics.isEmpty() || rules.stream().anyMatch(rule -> rule.has(SLOW_CONSUMER));
+        return !subscriptionTopics.isEmpty();
     }
 
     /** Returns the settings matching the queue's name or, failing that, its topic binding keys; null if none. */
     public @Nullable SlowConsumerSettings slowConsumerSettingsOf(String queue, Collection<String> bindingKeys) {
         return ruleOf(queue).slowConsumer() instanceof SlowConsumerSettings byName ? byName : topics.of(bindingKeys);
+    }
+
+    /** @param byTopic the result of the queue's {@link #topicRulesOf}, which ranks like a subscription's topic */
+    public @Nullable SlowConsumerSettings slowConsumerSettingsOf(QueueSpec queue, @Nullable SlowConsumerSettings byTopic) {
+        boolean inherits = byTopic != null && queue.kind().defaults() == QueueKind.Defaults.ALWAYS;
+        return matching(queue).stream().filter(entry -> !(inherits && entry.startsWithWildcard()))
+                .flatMap(entry -> Stream.ofNullable(entry.rule().slowConsumer())).findFirst().orElse(byTopic);
     }
 
     /** A subscription's topic ranks after the patterns that name the queue, and before leading wildcards. */

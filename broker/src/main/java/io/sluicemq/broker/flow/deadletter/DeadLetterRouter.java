@@ -114,7 +114,7 @@ final class DeadLetterRouter {
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
         QueueSpec spec = queue.options().deadLettersByTopic()
-                ? host.settings().asSubscriptionOf(message.arrivalAddress(queue.id()), queue.spec())
+                ? queue.spec().with(QueueSpec.SUBSCRIPTION_TOPIC, message.arrivalAddress(queue.id()))
                 : queue.spec();
         QueueOptions options =
                 spec.equals(queue.spec())

@@ -5,6 +5,7 @@ import static io.sluicemq.protocol.mqtt.MqttWireClient.RETAIN;
 import static io.sluicemq.protocol.mqtt.MqttWireClient.packet;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.routing.Divert;
 import io.sluicemq.broker.routing.RoutingRules;
@@ -12,6 +13,8 @@ import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.common.InMemoryBroker;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -143,6 +146,69 @@ class SubscriptionRulesTest extends MqttFixture {
         assertThat(deadLetters()).isEqualTo(Map.of("SESSIONS", 1L));
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"#", "Chat.#"})
+    void shouldNameADeadLetterQueueAfterTheTopicOfTheMessage(String match) {
+        start(new AddressSettings(
+                List.of(AddressRule.of(match).with(AddressConfigKeys.DEAD_LETTER_ADDRESS, "DLQ.{name}"))));
+        MqttWireClient subscriber = connect("s");
+        subscriber.subscribe("#");
+
+        List.of("Chat/a", "Chat/b").forEach(topic -> reject(subscriber, topic));
+
+        assertThat(deadLetters()).isEqualTo(Map.of("DLQ.Chat.a", 1L, "DLQ.Chat.b", 1L));
+    }
+
+    private static AddressRule keeping(String match, long messages) {
+        long none = SlowConsumerSettings.NONE;
+        return AddressRule.of(match).withSlowConsumer(
+                new SlowConsumerSettings(none, messages, none, none, SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
+                        SlowConsumerPolicy.CYCLE, false, DisconnectScope.CHANNEL));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"s, chat/a, false, 2", "s, chat/+, true, 2", "s, $share/g/chat/a, false, 2", "s, #, false, 3",
+            "named, chat/a, false, 1"})
+    void shouldTakeTheSlowConsumerSettingsOfItsTopics(String client, String filter, boolean restart, long kept) {
+        start(new AddressSettings(List.of(keeping("#", 3), keeping("chat.#", 2), keeping("jms.queue.chat.a", 4),
+                keeping("amq.mqtt.session.named", 1))));
+        MqttWireClient subscriber = connect(client);
+        subscriber.subscribe(filter);
+        subscriber.connection.drop();
+        if (restart) {
+            broker.crash();
+        }
+
+        MqttWireClient publisher = connect("p");
+        for (int i = 0; i < 5; i++) {
+            publisher.publish("chat/a", QOS_1, "m");
+        }
+
+        assertThat(broker.counters().readyMessages()).isEqualTo(kept);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"amq.retained", "amq.mqtt.session.other"})
+    void shouldNotDivertOrDeadLetterIntoAnInternalQueue(String queue) {
+        Divert divert = new Divert("inject", "/", WildcardPattern.of("diverted"), Divert.Side.TOPIC, null, true,
+                List.of(new Divert.Target(queue, Divert.Side.QUEUE, null)));
+        start(new AddressSettings(List.of(AddressRule.of("t").with(AddressConfigKeys.DEAD_LETTER_ADDRESS, queue)))
+                .withRouting(new RoutingRules(List.of(divert), List.of())));
+        MqttWireClient other = connect("other");
+        other.subscribe("own");
+        connect("p").publish("kept", QOS_1 | RETAIN, "m");
+        MqttWireClient subscriber = connect("s");
+        subscriber.subscribe("t");
+
+        assertThat(connect("p").publish("diverted", QOS_1 | RETAIN, "m")).singleElement().asString()
+                .startsWith("PUBACK 8");
+        reject(subscriber, "t");
+
+        assertThat(other.receiveAll()).isEmpty();
+        assertThat(retained("#")).containsExactly("retained kept=m");
+        MqttWireClient.connectTransient(broker, "s"); // deletes the queue, which holds the dead letter
+    }
+
     private static byte[] subscribe(String filter, int options) {
         return packet(0x82, 1, (byte) 0, filter, (byte) options);
     }
@@ -167,7 +233,7 @@ class SubscriptionRulesTest extends MqttFixture {
 
         assertThat(subscriber.receiveAll()).filteredOn("t=m"::equals).hasSize(2);
         assertThat(subscriber.topicsWithQos).containsOnly("window");
-        MqttWireClient.connectTransient(broker, "s"); // deletes the queue, whose recovered index counts as memory
+        MqttWireClient.connectTransient(broker, "s"); // deletes the queue, whose index keeps a spare chunk
     }
 
     @Test
