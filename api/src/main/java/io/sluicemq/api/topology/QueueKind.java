@@ -33,7 +33,8 @@ public enum QueueKind {
                             TRACE,
                             REMOVE, PURGE, SUSPEND, DELETE)
                     .with(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
-                            Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)),
+                            Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)
+                    .without(Rule.JOURNALS_TRANSIENT)),
 
     /** A client's queue that keeps its messages after their delivery. Each consumer has its own offset. */
     STREAM("", Disposal.DISCARD, Defaults.NEVER, Policies.STREAMS, Account.HOST, Visibility.LISTED, new Row()
@@ -41,7 +42,7 @@ public enum QueueKind {
             .access(Access.UNSUPPORTED, GET, TRANSFER, REMOVE, PURGE)
             .with(Rule.SUBSCRIBER, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS, Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE,
                     Rule.DISPATCH_RATE, Rule.EXPIRY)
-            .without(Rule.AWAITS_CONSUMERS, Rule.MESSAGE_EVENTS)),
+            .without(Rule.AWAITS_CONSUMERS, Rule.MESSAGE_EVENTS, Rule.JOURNALS_TRANSIENT)),
 
     /** Holds the messages of an MQTT session, or of a subscription that such sessions share. */
     SESSION("amq.mqtt.", Disposal.DEAD_LETTER, Defaults.ALWAYS, Policies.QUEUES, Account.HOST, Visibility.LISTED,
@@ -51,7 +52,7 @@ public enum QueueKind {
                     .access(Access.NOBODY, DECLARE, BIND, PUBLISH, TRANSFER)
                     .with(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
                             Rule.QUEUE_QUOTA, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)
-                    .without(Rule.PUBLISH_RATE)),
+                    .without(Rule.PUBLISH_RATE, Rule.JOURNALS_TRANSIENT)),
 
     /** Collects topic messages or replies for another broker. It serves many topics, so it has no rate limit. */
     LINK("amq.link.", Disposal.DEAD_LETTER, Defaults.NEVER, Policies.NONE, Account.HOST, Visibility.INTERNAL, new Row()
@@ -59,14 +60,14 @@ public enum QueueKind {
             .access(Access.NOBODY, DECLARE, BIND, PUBLISH, CONSUME, TRANSFER)
             .with(Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS, Rule.QUEUE_QUOTA, Rule.EXPIRY,
                     Rule.MESSAGE_EVENTS)
-            .without(Rule.SUBSCRIBER, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE)),
+            .without(Rule.SUBSCRIBER, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.JOURNALS_TRANSIENT)),
 
     /** Holds the last retained message of each topic. No consumer would release the capacity of those topics. */
     RETAINED(ServiceNames.RETAINED_QUEUE, Disposal.DISCARD, Defaults.NEVER, Policies.NONE, Account.HOST,
             Visibility.INTERNAL, new Row()
                     .access(Access.OPERATOR, INSPECT, GET, BROWSE, TRACE, REMOVE, PURGE, SUSPEND, DELETE)
                     .access(Access.NOBODY, DECLARE, BIND, PUBLISH, RETRY, CONSUME, TRANSFER)
-                    .with(Rule.QUEUE_QUOTA, Rule.MESSAGE_EVENTS)
+                    .with(Rule.QUEUE_QUOTA, Rule.MESSAGE_EVENTS, Rule.JOURNALS_TRANSIENT)
                     .without(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
                             Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY)),
 
@@ -77,7 +78,8 @@ public enum QueueKind {
                     .access(Access.NOBODY, DECLARE, BIND, PUBLISH, RETRY, CONSUME, TRANSFER)
                     .with(Rule.QUEUE_QUOTA)
                     .without(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
-                            Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS)),
+                            Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS,
+                            Rule.JOURNALS_TRANSIENT)),
 
     /** Holds the messages or the events of a message history. Only the broker writes, reads and deletes it. */
     HISTORY("amq.history.", Disposal.DISCARD, Defaults.NEVER, Policies.NONE, Account.NONE, Visibility.HIDDEN, new Row()
@@ -85,7 +87,8 @@ public enum QueueKind {
             .access(Access.NOBODY, DECLARE, BIND, PUBLISH, RETRY, CONSUME, GET, BROWSE, TRANSFER, TRACE, REMOVE,
                     PURGE, SUSPEND, DELETE)
             .without(Rule.SUBSCRIBER, Rule.AWAITS_CONSUMERS, Rule.ADDRESS_SETTINGS, Rule.TOPIC_ACCOUNTS,
-                    Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS));
+                    Rule.QUEUE_QUOTA, Rule.PUBLISH_RATE, Rule.DISPATCH_RATE, Rule.EXPIRY, Rule.MESSAGE_EVENTS,
+                    Rule.JOURNALS_TRANSIENT));
 
     /** Who may perform an operation. */
     public enum Access {
@@ -168,7 +171,9 @@ public enum QueueKind {
         /** {@code x-expires} deletes the unused queue even if it holds messages. */
         EXPIRY,
         /** An event reports each message that leaves it without being consumed. */
-        MESSAGE_EVENTS
+        MESSAGE_EVENTS,
+        /** The journal also records its transient messages. */
+        JOURNALS_TRANSIENT
     }
 
     private static final class Row {

@@ -69,7 +69,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** See {@link RoutingResult#journaledIds(boolean)}. */
     private long positionOf(Message message, long position) {
-        return queue.isJournaled() && (message.durable() || queue.retained() != null) ? position : BrokerJournal.NONE;
+        return queue.journals(message.durable()) ? position : BrokerJournal.NONE;
     }
 
     private boolean bypassesLengthLimit(@Nullable Completion completion) {

@@ -9,7 +9,7 @@ import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.QueueOperation;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.BodyCharge;
-import io.sluicemq.broker.resource.container.RetainedTopics;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
@@ -168,7 +168,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
 
     /** Appends the late subscribers of a retained message, unless the drop policy has kept it from being retained. */
     public RoutingResult plus(List<QueueProxy> late) {
-        return late.isEmpty() || retained() == null ? this : union(of(late.toArray(QueueProxy[]::new)));
+        return late.isEmpty() || publisherCharges() == null ? this : union(of(late.toArray(QueueProxy[]::new)));
     }
 
     /** Makes the targets share a message that no queue has received. An earlier call has covered the first {@code from}. */
@@ -204,7 +204,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
 
     @Override
     public boolean hasRecipients() {
-        return targets.length > (retained() == null ? 0 : 1);
+        return targets.length > (publisherCharges() == null ? 0 : 1);
     }
 
     public int size() {
@@ -243,12 +243,12 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
 
     /** Whether a user's message would add to a holder that has reached its share of the disk. */
     public boolean exceedsDiskShare(String user, boolean persistent) {
-        if (retained() instanceof RetainedTopics topics && topics.limits(user)) {
+        if (publisherCharges() instanceof PublisherCharges charges && charges.limits(user)) {
             return true;
         }
         for (QueueProxy target : targets) {
             Queue queue = target.queue();
-            if (queue.disk().blocks(queue.isJournaled() && (persistent || queue.retained() != null))) {
+            if (queue.disk().blocks(queue.journals(persistent))) {
                 return true;
             }
         }
@@ -259,9 +259,9 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return journaledIds.length > 0;
     }
 
-    /** Whether a message needs a journal record. The queue of retained messages also stores a transient one. */
+    /** Whether a message needs a journal record. Only the first queue can journal a transient one. */
     public boolean isJournaled(boolean persistent) {
-        return isJournaled() && (persistent || retained() != null);
+        return isJournaled() && (persistent || targets[0].queue().journals(false));
     }
 
     /** Returns the queues that the record names, if the message {@link #isJournaled(boolean)}. */
@@ -269,9 +269,9 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return persistent ? journaledIds : new long[] {journaledIds[0]};
     }
 
-    /** Returns null unless the route has the queue of retained messages, which routing adds first. */
-    public @Nullable RetainedTopics retained() {
-        return targets.length == 0 ? null : targets[0].queue().retained();
+    /** Returns null unless a queue charges the message to its publisher. Routing adds that queue first. */
+    public @Nullable PublisherCharges publisherCharges() {
+        return targets.length == 0 ? null : targets[0].queue().publisherCharges();
     }
 
     public List<Queue> queues() {

@@ -3,14 +3,13 @@ package io.sluicemq.broker.flow;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.ExchangeUsageCharge;
-import io.sluicemq.broker.resource.container.RetainedTopics;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -53,21 +52,19 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
         rates.add(routedMessages().getFirst(), targets(), message.sizeBytes());
     }
 
-    private @Nullable RetainedTopics retained() {
-        return routed.length > 0 && routedMessages().getFirst().scope() == AddressScope.RETAINED
-                ? routed[0].queue().retained()
-                : null;
+    private @Nullable PublisherCharges publisherCharges() {
+        return routed.length > 0 ? routed[0].queue().publisherCharges() : null;
     }
 
     @Override
     final boolean mayExceedVirtualHost(int target) {
-        return retained() instanceof RetainedTopics topics
-                && topics.mayExceedLimit(routedMessages().getFirst().routingKey(), message, target > 0);
+        return publisherCharges() instanceof PublisherCharges charges
+                && charges.mayExceedLimit(routedMessages().getFirst().routingKey(), message, target > 0);
     }
 
     @Override
     public final void refreshTargets(RoutingView host) {
-        if (retained() != null) {
+        if (publisherCharges() != null) {
             List<QueueProxy> added = host.lateSubscribers(routedMessages().getFirst(), routed);
             routed = Stream.concat(Stream.of(routed), added.stream()).toArray(QueueProxy[]::new);
             addTargets(added);

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.flow;
 
-import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.PublishObserver;
@@ -39,7 +38,7 @@ public interface RoutingView {
      * They have the previous value, and need this one.
      */
     default List<QueueProxy> lateSubscribers(Message message, QueueProxy[] routed) {
-        if (message.scope() != AddressScope.RETAINED || routed.length == 0 || routed[0].queue().retained() == null) {
+        if (routed.length == 0 || routed[0].queue().publisherCharges() == null) {
             return List.of();
         }
         Set<QueueProxy> known = Set.of(routed);

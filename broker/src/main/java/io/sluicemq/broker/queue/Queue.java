@@ -34,9 +34,9 @@ import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.resource.capacity.StoredMessageCharges;
 import io.sluicemq.broker.resource.container.MessageContainer;
 import io.sluicemq.broker.resource.container.PageOutBudget;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.resource.container.QueueAlarmState;
 import io.sluicemq.broker.resource.container.QueueDiskState;
-import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -344,10 +344,14 @@ public final class Queue implements MessageContainer {
         return disk;
     }
 
-    /** Returns null unless this is the queue of retained messages. May be called on any loop. */
+    /** Returns whether a message needs a journal record in this queue. May be called on any loop. */
+    public boolean journals(boolean persistent) {
+        return isJournaled() && (persistent || kind().has(QueueKind.Rule.JOURNALS_TRANSIENT));
+    }
+
     @Override
-    public @Nullable RetainedTopics retained() {
-        return parts.store().retained();
+    public @Nullable PublisherCharges publisherCharges() {
+        return parts.store().publisherCharges();
     }
 
     public QueueStore store() {

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -29,7 +28,7 @@ import io.sluicemq.broker.journal.ExactlyOnceCompletion;
 import io.sluicemq.broker.journal.TransferSource;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
-import io.sluicemq.broker.resource.container.RetainedTopics;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.resource.memory.InputBudget;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.ArrayDeque;
@@ -142,9 +141,8 @@ final class PublishHandler {
 
     /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
     private @Nullable BrokerError refusalOf(RoutedPublish publish, Producer producer) {
-        if (publish.message().scope() == AddressScope.RETAINED
-                && publish.route().retained() instanceof RetainedTopics topics
-                && topics.checkCapacity(publish.message()) instanceof BrokerError error) {
+        if (publish.route().publisherCharges() instanceof PublisherCharges charges
+                && charges.checkCapacity(publish.message()) instanceof BrokerError error) {
             return error;
         }
         boolean excess = producer.parkedMessages() > 0 && producer.exceedsParkingLimit()
@@ -233,8 +231,8 @@ final class PublishHandler {
         }
         // Clients must be able to delete or replace the retained messages that hold the space.
         if (memory.alarms().hasDiskShareAlarm() && !memory.alarms().hasMemoryAlarm()
-                && publish.route().retained() instanceof RetainedTopics topics
-                && topics.mayExceedLimit(publish.message().routingKey(), publish.message(),
+                && publish.route().publisherCharges() instanceof PublisherCharges charges
+                && charges.mayExceedLimit(publish.message().routingKey(), publish.message(),
                         publish.route().size() > 1)) {
             return null;
         }

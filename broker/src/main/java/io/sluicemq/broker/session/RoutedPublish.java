@@ -12,7 +12,7 @@ import io.sluicemq.broker.flow.PublishDeferrer;
 import io.sluicemq.broker.flow.RoutingView;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
-import io.sluicemq.broker.resource.container.RetainedTopics;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -72,8 +72,8 @@ record RoutedPublish(
     Object[] orderKeys() {
         if (producer == null || !producer.ordersPerTopic()) {
             return route.targets();
-        } else if (route.retained() instanceof RetainedTopics topics
-                && topics.mayExceedLimit(message.routingKey(), message, route.size() > 1)) {
+        } else if (route.publisherCharges() instanceof PublisherCharges charges
+                && charges.mayExceedLimit(message.routingKey(), message, route.size() > 1)) {
             return new Object[] {message.routingKey()};
         }
         Set<CapacityAccount> blocking = Stream.concat(
@@ -87,8 +87,9 @@ record RoutedPublish(
 
     private boolean isBlockedByAlarm(Queue queue) {
         return queue.alarm().blocksProducers() || queue.disk().blocks(message.durable())
-                || (queue.retained() instanceof RetainedTopics topics && message.retainedBy() instanceof String user
-                        && topics.limits(user));
+                || (queue.publisherCharges() instanceof PublisherCharges charges
+                        && message.retainedBy() instanceof String user
+                        && charges.limits(user));
     }
 
     /** Delays the confirm until {@link #endStep} or {@link #failStep}. */

@@ -9,7 +9,6 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LETTERS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
-import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.api.topology.RoutingType;
@@ -371,7 +370,8 @@ public final class AddressSettings {
     }
 
     /** @param byTopic the result of the queue's {@link #topicRulesOf}, which ranks like a subscription's topic */
-    public @Nullable SlowConsumerSettings slowConsumerSettingsOf(QueueSpec queue, @Nullable SlowConsumerSettings byTopic) {
+    public @Nullable SlowConsumerSettings slowConsumerSettingsOf(QueueSpec queue,
+            @Nullable SlowConsumerSettings byTopic) {
         boolean inherits = byTopic != null && queue.kind().defaults() == QueueKind.Defaults.ALWAYS;
         return matching(queue).stream().filter(entry -> !(inherits && entry.startsWithWildcard()))
                 .flatMap(entry -> Stream.ofNullable(entry.rule().slowConsumer())).findFirst().orElse(byTopic);

@@ -18,7 +18,7 @@ import io.sluicemq.broker.queue.QueueParts;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
-import io.sluicemq.broker.resource.container.RetainedTopics;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * message that expires cannot stay, so it removes the pinned ones, and their snapshots omit the topic.
  */
 @LoopOwned
-final class RetainedTopicIndex extends LastValueIndex implements RetainedTopics {
+final class RetainedTopicIndex extends LastValueIndex implements PublisherCharges {
     /** The heap size of a topic or a pin, without the name. */
     private static final int ENTRY_BYTES = 232;
     /** Expired messages count for their publishers until they exceed this fraction of all, which causes a sweep. */

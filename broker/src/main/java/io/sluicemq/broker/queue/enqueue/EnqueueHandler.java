@@ -66,8 +66,7 @@ public final class EnqueueHandler {
         if (!admit(message, position, portion, reserved)) {
             return null;
         }
-        BrokerError rejection =
-                queue.store().rejection(message) instanceof BrokerError error ? error : overflow.rejection(message);
+        BrokerError rejection = overflow.rejection(message);
         if (rejection != null) {
             queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
             queue.account().recordRejected();

@@ -15,7 +15,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
-import io.sluicemq.broker.resource.container.RetainedTopics;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import org.jspecify.annotations.Nullable;
 
@@ -32,13 +32,8 @@ public interface QueueStore {
         return true;
     }
 
-    /** Returns why a producer's message must not enter the queue, or null. */
-    default @Nullable BrokerError rejection(Message message) {
-        return null;
-    }
-
-    /** Returns null unless the queue keeps the retained messages of addresses. May be called on any loop. */
-    default @Nullable RetainedTopics retained() {
+    /** Returns null unless the queue charges its messages to their publishers. May be called on any loop. */
+    default @Nullable PublisherCharges publisherCharges() {
         return null;
     }
 

@@ -43,7 +43,7 @@ public interface MessageContainer {
 
     /** Returns null unless the messages are charged to their publishers. */
     @Nullable
-    RetainedTopics retained();
+    PublisherCharges publisherCharges();
 
     boolean isRemoved();
 

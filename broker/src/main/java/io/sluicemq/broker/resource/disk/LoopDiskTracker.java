@@ -5,8 +5,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.broker.resource.container.MessageContainer;
+import io.sluicemq.broker.resource.container.PublisherCharges;
 import io.sluicemq.broker.resource.container.QueueDiskState;
-import io.sluicemq.broker.resource.container.RetainedTopics;
 import io.sluicemq.store.JournalSpace;
 import java.util.Collection;
 import java.util.HashMap;
@@ -143,7 +143,7 @@ public final class LoopDiskTracker {
             requestSample();
         }
         onMarked(queue.disk().limit(false, false));
-        onMarked(queue.retained() instanceof RetainedTopics topics && topics.limitUsers(Set.of()));
+        onMarked(queue.publisherCharges() instanceof PublisherCharges charges && charges.limitUsers(Set.of()));
     }
 
     private void onMarked(boolean changed) {
@@ -184,8 +184,8 @@ public final class LoopDiskTracker {
             if (queue.account().usedMessages() == 0) {
                 marksChanged |= queue.disk().onEmpty();
             }
-            if (queue.retained() instanceof RetainedTopics topics) {
-                retainedBytes(queue, topics).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
+            if (queue.publisherCharges() instanceof PublisherCharges charges) {
+                publisherBytes(queue, charges).forEach((holder, bytes) -> sample.add(holder, bytes, 0));
             } else {
                 long bytes = storedBytes(queue);
                 sample.add(queue.holder(), bytes + deadLetteredBytes(queue), queue.disk().samplePortionBytes(bytes));
@@ -201,8 +201,8 @@ public final class LoopDiskTracker {
     }
 
     /** Divides the retained messages among their publishers. The recovered ones are the queue's until they are indexed. */
-    private static Map<Holder, Long> retainedBytes(MessageContainer queue, RetainedTopics topics) {
-        return topics.isIndexed() ? topics.bytesByHolder() : Map.of(queue.holder(), storedBytes(queue));
+    private static Map<Holder, Long> publisherBytes(MessageContainer queue, PublisherCharges charges) {
+        return charges.isIndexed() ? charges.bytesByHolder() : Map.of(queue.holder(), storedBytes(queue));
     }
 
     /** Updates the marks, and returns whether any has changed. */
@@ -227,8 +227,8 @@ public final class LoopDiskTracker {
     }
 
     private boolean mark(MessageContainer queue, Report report) {
-        if (queue.retained() instanceof RetainedTopics topics && topics.isIndexed()) {
-            boolean changed = markPublishers(queue, topics, report);
+        if (queue.publisherCharges() instanceof PublisherCharges charges && charges.isIndexed()) {
+            boolean changed = markPublishers(queue, charges, report);
             return queue.disk().limit(false, false) || changed;
         }
         long bytes = storedBytes(queue);
@@ -261,21 +261,21 @@ public final class LoopDiskTracker {
         }
     }
 
-    private boolean markPublishers(MessageContainer queue, RetainedTopics topics, Report report) {
+    private boolean markPublishers(MessageContainer queue, PublisherCharges charges, Report report) {
         Set<String> limitedUsers = new HashSet<>();
         for (Holder user : shares.limitedUsers()) {
             if (queue.account().virtualHost().equals(user.nameOf(Holder.Kind.VIRTUAL_HOST))) {
                 limitedUsers.add(user.name());
             }
         }
-        topics.bytesByHolder().forEach((holder, bytes) -> {
+        charges.bytesByHolder().forEach((holder, bytes) -> {
             String user = Objects.requireNonNull(holder.nameOf(Holder.Kind.USER));
-            boolean limited = shares.limits(holder, bytes, topics.limits(user));
+            boolean limited = shares.limits(holder, bytes, charges.limits(user));
             if (limited) {
                 limitedUsers.add(user);
             }
             report.add(holder, bytes, limited);
         });
-        return topics.limitUsers(limitedUsers);
+        return charges.limitUsers(limitedUsers);
     }
 }

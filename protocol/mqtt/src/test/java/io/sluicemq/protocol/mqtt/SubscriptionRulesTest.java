@@ -12,9 +12,9 @@ import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.protocol.common.InMemoryBroker;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import io.sluicemq.protocol.common.InMemoryBroker;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -168,7 +168,7 @@ class SubscriptionRulesTest extends MqttFixture {
 
     @ParameterizedTest
     @CsvSource({"s, chat/a, false, 2", "s, chat/+, true, 2", "s, $share/g/chat/a, false, 2", "s, #, false, 3",
-            "named, chat/a, false, 1"})
+        "named, chat/a, false, 1"})
     void shouldTakeTheSlowConsumerSettingsOfItsTopics(String client, String filter, boolean restart, long kept) {
         start(new AddressSettings(List.of(keeping("#", 3), keeping("chat.#", 2), keeping("jms.queue.chat.a", 4),
                 keeping("amq.mqtt.session.named", 1))));

@@ -8,11 +8,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What admission control and the disk shares ask of the store of an address's retained messages. No consumer drains
- * such a store: its messages count against their publishers, and only a later publish releases them. Call on its
- * queue's loop, unless a method states otherwise.
+ * The accounts of a queue that charges its messages to their publishers. No consumer drains such a queue: only a later
+ * publish to the same topic releases a message. Call on the queue's loop, unless a method states otherwise.
  */
-public interface RetainedTopics {
+public interface PublisherCharges {
     /** Returns why a message cannot be retained, or null. May be called on any loop. */
     @Nullable
     BrokerError checkCapacity(Message message);
