@@ -16,6 +16,8 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checkpoints, segment deletion and compaction. */
 class SegmentReclamationTest {
@@ -338,20 +340,25 @@ class SegmentReclamationTest {
         }
     }
 
-    @Test
-    void shouldCompactPastACorruptRecord() throws IOException {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldCompactPastACorruptRecord(boolean unreadable) throws IOException {
         RecordOwner owner = open();
         owner.start();
-        long corrupt = owner.add("corrupt");
+        long corrupt = owner.add("c".repeat(SimulatedDisk.SECTOR_BYTES));
         owner.add("stays");
         owner.remove(corrupt);
         for (int i = 0; i < 20; i++) {
             owner.remove(owner.add("b".repeat(1000)));
         }
         owner.journal.run();
-        byte[] bytes = disk.content(SegmentHeader.fileName(0));
-        bytes[(int) corrupt + 13] ^= 1;
-        disk.put(SegmentHeader.fileName(0), bytes);
+        if (unreadable) {
+            disk.failSector(SegmentHeader.fileName(0), corrupt, true);
+        } else {
+            byte[] bytes = disk.content(SegmentHeader.fileName(0));
+            bytes[(int) corrupt + 13] ^= 1;
+            disk.put(SegmentHeader.fileName(0), bytes);
+        }
 
         checkpointRepeatedly(owner);
 

@@ -18,6 +18,7 @@ public final class ClusterHistory {
     /** One message in one queue. Epochs are numbered in the order in which they began. */
     public static final class Copy {
         public Operation operation;
+        long id;
         String name;
         int firstDeliveredIn = Integer.MAX_VALUE;
         public int removedIn = Integer.MAX_VALUE;
@@ -49,6 +50,7 @@ public final class ClusterHistory {
         for (String queue : queues) {
             Copy copy = new Copy();
             copy.operation = operation;
+            copy.id = nextId;
             copy.name = queue + "/" + nextId;
             operation.copies.add(copy);
             copies.put(copy.name, copy);
@@ -74,10 +76,20 @@ public final class ClusterHistory {
     /** Call after every remaining message has been delivered and acknowledged. Returns the confirmed copies. */
     public long verify() {
         for (Copy copy : copies.values()) {
+            if (mayHaveVanished(copy)) {
+                continue;
+            }
             check(copy.ackSent || !copy.operation.confirmed, "confirmed but lost", copy.name);
             check(copy.ackSent || !copy.wasDelivered(), "delivered but uncommitted", copy.name);
             check(copy.wasDelivered() == copy.operation.copies.getFirst().wasDelivered(), "not atomic", copy.name);
         }
         return copies.values().stream().filter(copy -> copy.operation.confirmed).count();
+    }
+
+    /** A single broker delivers before a message is durable. A confirm or a completed acknowledgement proves that it is. */
+    private boolean mayHaveVanished(Copy copy) {
+        return copy.id < firstIdAfterSingleCrash
+                && !copy.operation.confirmed
+                && copy.operation.copies.stream().allMatch(each -> each.removedIn == Integer.MAX_VALUE);
     }
 }

@@ -155,7 +155,7 @@ final class PowerCutWorkload implements AutoCloseable {
     /** Keeps enough transient messages in a queue that some are paged out. No ledger applies to them. */
     private static void pageOut(Connection connection) throws IOException, TimeoutException {
         try (Channel channel = connection.createChannel()) {
-            for (int i = channel.queueDeclarePassive("paged").getMessageCount(); i < 5_000; i++) {
+            for (int i = channel.queueDeclarePassive("paged").getMessageCount(); i < RotatingBacklog.LENGTH; i++) {
                 channel.basicPublish("", "paged", null, new byte[VerifiableBody.MIN_BYTES]);
             }
         }
