@@ -131,7 +131,7 @@ public final class BrokerEngine implements LinkBroker {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds, reserve,
+            contexts[i] = LoopContext.create(loops.get(i), loops, memory, duplicateIds, reserve,
                     recorder, recorder, storage -> attach(storage, store, stateListener));
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);

@@ -19,56 +19,23 @@ import java.util.function.Function;
  * takes the services that it needs.
  */
 @LoopOwned
-public final class LoopContext {
-
-    private final Loop loop;
-    private final LoopQueues queues = new LoopQueues();
-    private final LoopMetrics metrics;
-    private final LoopMemoryTracker memory;
-    private final LoopStorage storage;
-    private final LoopTasks tasks;
-    private final BlockedProducerGate.Listener gateListener;
+public record LoopContext(
+        Loop loop, LoopQueues queues, LoopMetrics metrics, LoopMemoryTracker memory, LoopStorage storage,
+        LoopTasks tasks, BlockedProducerGate.Listener gateListener) {
 
     /** @param journals attaches the loop to the journal; it must not use its argument before the journal starts */
-    public LoopContext(Loop loop, List<? extends Loop> loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
+    public static LoopContext create(Loop loop, List<? extends Loop> loops, MemoryBudget budget,
+            DuplicateIdStore duplicateIds,
             JournalReserve reserve, BlockedProducerGate.Listener gateListener,
             ResourceAlarmMonitor.Observer alarmObserver, Function<LoopStorage, BrokerJournal> journals) {
         LoopCounters counters = new LoopCounters();
-        this.loop = loop;
-        this.gateListener = gateListener;
-        this.metrics = new LoopMetrics(loop, loops.size(), counters);
-        this.memory = budget.addLoop(
+        LoopQueues queues = new LoopQueues();
+        LoopMetrics metrics = new LoopMetrics(loop, loops.size(), counters);
+        LoopMemoryTracker memory = budget.addLoop(
                 loop, queues.all(), counters, new ResourceAlarmMonitor(loop, metrics.events(), alarmObserver));
-        this.storage = new LoopStorage(memory, queues, counters, loops.size(), duplicateIds, reserve, journals);
-        this.tasks = new LoopTasks(loop, loops, counters);
-    }
-
-    public Loop loop() {
-        return loop;
-    }
-
-    public LoopQueues queues() {
-        return queues;
-    }
-
-    public LoopMetrics metrics() {
-        return metrics;
-    }
-
-    public LoopMemoryTracker memory() {
-        return memory;
-    }
-
-    public LoopStorage storage() {
-        return storage;
-    }
-
-    public LoopTasks tasks() {
-        return tasks;
-    }
-
-    public BlockedProducerGate.Listener gateListener() {
-        return gateListener;
+        LoopStorage storage = new LoopStorage(memory, queues, counters, loops.size(), duplicateIds, reserve, journals);
+        return new LoopContext(loop, queues, metrics, memory, storage, new LoopTasks(loop, loops, counters),
+                gateListener);
     }
 
     public LoopCounters counters() {

@@ -11,6 +11,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.memory.InputBudget;
@@ -112,7 +113,7 @@ public final class AdmissionController {
     }
 
     private @Nullable RatePermit newPermit() {
-        return rates != null && rates.isAnySet() ? new RatePermit(rates) : null;
+        return rates != null && rates.isAnySet() ? rates.new RatePermit() : null;
     }
 
     /** Returns a permit for no messages with the rate limits of a route, or null if that has none. */
@@ -126,11 +127,11 @@ public final class AdmissionController {
 
     /** Returns a rate limit for which a request or a producer's credit waits, or null. */
     public @Nullable BlockedReason blockingRateLimit() {
-        return rates == null || rates.waiting().isEmpty() ? null : rates.waiting().iterator().next().reason();
+        return rates == null ? null : rates.blockingLimit();
     }
 
     boolean requestsTimeOut() {
-        return rates != null && rates.listener().requestsTimeOut();
+        return rates != null && rates.requestsTimeOut();
     }
 
     /** Returns the memory that blocked requests use. */

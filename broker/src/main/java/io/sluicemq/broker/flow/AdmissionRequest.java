@@ -8,6 +8,7 @@ import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.Arrays;

@@ -10,6 +10,7 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.CapacityRequest;
 import io.sluicemq.broker.settings.AddressLimits;

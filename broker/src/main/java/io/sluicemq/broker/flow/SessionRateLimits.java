@@ -1,17 +1,24 @@
 package io.sluicemq.broker.flow;
 
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.RateLimiter;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.resource.capacity.AddressRateLimits;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.PublishRateLimit;
 import io.sluicemq.broker.routing.MessageRouter;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -41,32 +48,14 @@ public final class SessionRateLimits {
         this.listener = spec.listener();
     }
 
-    Loop loop() {
-        return loop;
+    boolean requestsTimeOut() {
+        return listener.requestsTimeOut();
     }
 
-    LoopCounters counters() {
-        return counters;
-    }
-
-    RoutingView host() {
-        return host;
-    }
-
-    PublishRateLimit ofUser() {
-        return ofUser;
-    }
-
-    PublishRateLimit ofHost() {
-        return ofHost;
-    }
-
-    SessionListener listener() {
-        return listener;
-    }
-
-    Set<RatePermit> waiting() {
-        return waiting;
+    /** Returns a limit for which a permit waits, or null. */
+    @Nullable
+    BlockedReason blockingLimit() {
+        return waiting.isEmpty() ? null : waiting.iterator().next().reason();
     }
 
     boolean isAnySet() {
@@ -74,7 +63,7 @@ public final class SessionRateLimits {
     }
 
     /** Returns the limits of the address to which a message was sent, of its diverts' targets and of its queues. */
-    Set<PublishRateLimit> ofAddresses(Message message, QueueProxy[] targets) {
+    private Set<PublishRateLimit> ofAddresses(Message message, QueueProxy[] targets) {
         if (!addresses.isAnySet()) {
             return Set.of();
         }
@@ -111,6 +100,143 @@ public final class SessionRateLimits {
     private static void add(@Nullable PublishRateLimit limit, Set<PublishRateLimit> limits) {
         if (limit != null && limit.isLimited()) {
             limits.add(limit);
+        }
+    }
+
+    /**
+     * Takes one request through its rate limits. It passes those of its addresses first, so while it waits for one of
+     * them, it uses nothing of what it shares with the other addresses of its user and virtual host.
+     */
+    @LoopOwned
+    public final class RatePermit {
+
+        private static final class Charge {
+            final PublishRateLimit limit;
+            long messages;
+            long bytes;
+
+            Charge(PublishRateLimit limit) {
+                this.limit = limit;
+            }
+        }
+
+        /** The limits that are not passed yet, in order. */
+        private final LinkedHashMap<PublishRateLimit, Charge> charges = new LinkedHashMap<>(4);
+
+        private RateLimiter.@Nullable Turn turn;
+        private @Nullable BlockedReason reason;
+        private UncooperativeProducerAction action = UncooperativeProducerAction.REJECT;
+        private boolean overdraws;
+
+        /**
+         * Adds a message. One that reaches no queue does not count.
+         *
+         * @param address the message, or a probe with its address
+         * @param sizeBytes its {@link Message#sizeBytes}
+         */
+        public void add(Message address, QueueProxy[] targets, long sizeBytes) {
+            add(address, targets, 1, sizeBytes - Message.OVERHEAD_BYTES);
+        }
+
+        void add(Message address, QueueProxy[] targets, long messages, long bytes) {
+            if (targets.length > 0) {
+                ofAddresses(address, targets).forEach(limit -> chargeLast(limit, messages, bytes));
+                chargeLast(ofUser, messages, bytes);
+                chargeLast(ofHost, messages, bytes);
+            }
+            for (QueueProxy target : targets) {
+                if (target.queue().account().limits().uncooperativeProducers() == UncooperativeProducerAction.PAUSE) {
+                    action = UncooperativeProducerAction.PAUSE;
+                }
+            }
+        }
+
+        private void chargeLast(PublishRateLimit limit, long messages, long bytes) {
+            if (limit.isLimited()) {
+                Charge charge = charges.computeIfAbsent(limit, Charge::new);
+                charge.messages += messages;
+                charge.bytes += bytes;
+                charges.putLast(limit, charge);
+            }
+        }
+
+        boolean isEmpty() {
+            return charges.isEmpty();
+        }
+
+        /**
+         * Returns how many messages of this {@link Message#sizeBytes} its lowest limit admits per second; at least 1.
+         */
+        public long messagesPerSecond(long sizeBytes) {
+            long bytes = Math.max(1, sizeBytes - Message.OVERHEAD_BYTES);
+            return Math.max(1, charges.keySet().stream().map(limit -> limit.limiter().rate())
+                    .mapToLong(rate -> Math.min(rate.messagesPerSecond(), rate.bytesPerSecond() / bytes))
+                    .min().orElse(Long.MAX_VALUE));
+        }
+
+        /** Returns whether one of its limits would make it wait for longer than this. */
+        public boolean hasBacklogAbove(long nanos) {
+            long now = loop.nanoTime();
+            return charges.keySet().stream().anyMatch(limit -> limit.limiter().backlogNanos(now) > nanos);
+        }
+
+        /** Makes the request pass without waiting. It still counts, so later requests wait for longer. */
+        void overdraw() {
+            overdraws = true;
+        }
+
+        /** Passes as many limits as possible. Returns the one for which the caller must {@link #await}, or null. */
+        public @Nullable BlockedReason advance(@Nullable CapacityOverdraft overdraft) {
+            while (!charges.isEmpty()) {
+                Charge next = charges.firstEntry().getValue();
+                if (turn != null) {
+                    turn.stopWaiting();
+                }
+                if (turn == null || turn.isObsolete()) {
+                    turn = next.limit.limiter().reserve(loop, next.messages, next.bytes);
+                }
+                boolean ofAddress = !next.limit.equals(ofUser) && !next.limit.equals(ofHost);
+                if (!turn.isDue() && !overdraws
+                        && !(ofAddress && overdraft != null && overdraft.tryExceed(next.limit))) {
+                    setReason(new BlockedReason("", host.name(), next.limit.describe(), action));
+                    return reason;
+                }
+                turn = null;
+                charges.pollFirstEntry();
+            }
+            setReason(null);
+            return null;
+        }
+
+        private void setReason(@Nullable BlockedReason next) {
+            if (reason == null && next != null) {
+                waiting.add(this);
+                counters.increment(Counter.RATE_LIMIT_WAITS);
+                counters.increment(Counter.RATE_LIMITED_PRODUCERS);
+            } else if (reason != null && next == null) {
+                waiting.remove(this);
+                counters.decrement(Counter.RATE_LIMITED_PRODUCERS);
+            }
+            reason = next;
+        }
+
+        /** Returns the latest result of {@link #advance}. */
+        public @Nullable BlockedReason reason() {
+            return reason;
+        }
+
+        /** Runs the task when {@link #advance} can make progress. */
+        public void await(Runnable task) {
+            requireNonNull(turn).await(task);
+        }
+
+        /** Gives up the current turn, if there is one. A later {@link #advance} takes a new one. */
+        public void cancel() {
+            if (turn != null) {
+                turn.cancel();
+                turn = null;
+            }
+            setReason(null);
         }
     }
 }

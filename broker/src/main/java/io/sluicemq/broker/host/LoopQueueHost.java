@@ -15,7 +15,7 @@ import io.sluicemq.broker.flow.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
+import io.sluicemq.broker.observe.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueHost;
 import io.sluicemq.broker.queue.QueueStorage;
@@ -176,7 +176,7 @@ public final class LoopQueueHost implements QueueHost {
     }
 
     @Override
-    public SlowConsumerListener slowConsumerListener() {
+    public SlowConsumerReporter slowConsumerListener() {
         return context.metrics().slowConsumers();
     }
 

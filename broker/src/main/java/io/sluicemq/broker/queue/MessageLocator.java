@@ -121,14 +121,15 @@ final class MessageLocator {
     private boolean stale;
     private @Nullable SortedSection<?> sorted;
 
-    MessageLocator(QueueCoordinator queue, MessageSelection selection, List<SearchKey> searchKeys, String after,
+    MessageLocator(QueueCoordinator queue, String prefix, MessageSelection selection, List<SearchKey> searchKeys,
+            String after,
             boolean takes) {
         this.searchKeys = searchKeys;
         this.queue = queue;
         this.states = selection.states();
         this.takes = takes;
         this.defers = queue.kind().disposal() == QueueKind.Disposal.FORWARD;
-        this.prefix = requireNonNull(queue.messageIdPrefix());
+        this.prefix = prefix;
         this.endSequences = queue.ready().nextSequences();
         this.endArrivalOrder = queue.scheduled().nextArrivalOrder();
         this.wanted = selection.ids().isEmpty() ? null : keysOf(selection.ids());

@@ -84,14 +84,15 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
     private int unreadable;
 
     MessageScan(
-            QueueCoordinator queue, MessageSelection selection, @Nullable MessageFilter filter, String after,
+            QueueCoordinator queue, String idPrefix, MessageSelection selection, @Nullable MessageFilter filter,
+            String after,
             @Nullable QueueConsumer taker) {
         this.queue = queue;
         this.selection = selection;
         this.filter = filter;
         this.taker = taker;
         this.after = after;
-        this.locator = new MessageLocator(queue, selection, SearchKey.of(filter), after, taker != null);
+        this.locator = new MessageLocator(queue, idPrefix, selection, SearchKey.of(filter), after, taker != null);
     }
 
     /** Finds up to {@code max} further messages. The receiver runs on the queue's loop, in a later task. */

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 public class OrdinaryStore implements QueueStore {
     private final QueueCoordinator queue;
 
-    public OrdinaryStore(QueueParts parts) {
-        this.queue = parts.coordinator();
+    public OrdinaryStore(QueueCoordinator queue) {
+        this.queue = queue;
     }
 
     @Override

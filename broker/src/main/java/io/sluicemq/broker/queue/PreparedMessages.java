@@ -44,6 +44,8 @@ public final class PreparedMessages {
     }
 
     private final QueueCoordinator queue;
+    /** Whether a {@link StoredMessageScan} has skipped these messages. */
+    private boolean uncounted;
     /** A branch has at least one hold for each session that took part in it. */
     private final Map<Long, List<Hold>> byBranch = new LinkedHashMap<>();
 
@@ -91,8 +93,8 @@ public final class PreparedMessages {
             } else if (holds.isEmpty()) {
                 byBranch.remove(branch);
                 queue.expiryTimer().restart();
-                if (commit && queue.hasUncountedPrepared()) {
-                    queue.setHasUncountedPrepared(false);
+                if (commit && uncounted) {
+                    uncounted = false;
                     queue.host().recount();
                 }
             }
@@ -180,5 +182,9 @@ public final class PreparedMessages {
                 .flatMap(List::stream)
                 .flatMap(hold -> hold.sends.stream())
                 .filter(send -> send.location() >= 0);
+    }
+
+    void onSkippedByScan() {
+        uncounted = !isEmpty();
     }
 }

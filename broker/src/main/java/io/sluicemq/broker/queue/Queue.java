@@ -1,7 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -66,6 +64,8 @@ public final class Queue implements MessageContainer {
             new SnapshotRef<@Nullable PublishRateLimit>(null);
     private final QueueDiskState disk = new QueueDiskState();
     private @Nullable QueueLocks lockHolder;
+    /** Null until the first {@link MessageScan}. */
+    private @Nullable String messageIdPrefix;
 
     public Queue(QueueDefinition definition, QueueHost host) {
         this.definition = definition;
@@ -118,7 +118,7 @@ public final class Queue implements MessageContainer {
         parts.consumerTimeouts().configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
         parts.dispatcher().setMaxRate(settings.dispatchRateOf(spec()));
-        parts.observers().onConfigured(settings);
+        parts.observers().forEach(each -> each.onConfigured(settings));
         RateLimiter.Rate rate = settings.publishRateOf(spec());
         if (publishRate() instanceof PublishRateLimit limit) {
             limit.limiter().setRate(rate);
@@ -133,11 +133,11 @@ public final class Queue implements MessageContainer {
     }
 
     /** Returns the observer of a class, which the factory creates if the queue has none yet. */
-    public <T extends MessageObserver> T observe(Class<T> type, Function<QueueParts, T> factory) {
+    public <T extends MessageObserver> T observe(Class<T> type, Function<QueueCoordinator, T> factory) {
         parts.loop().assertCurrent();
         T observer = observer(type);
         if (observer == null) {
-            observer = factory.apply(new QueueParts(parts));
+            observer = factory.apply(parts);
             parts.addObserver(observer);
         }
         return observer;
@@ -251,10 +251,10 @@ public final class Queue implements MessageContainer {
     public MessageScan scan(
             MessageSelection selection, @Nullable MessageFilter filter, String after, @Nullable QueueConsumer taker,
             int unique) {
-        if (parts.messageIdPrefix() == null) {
-            parts.setMessageIdPrefix(Integer.toUnsignedString(unique, Character.MAX_RADIX));
+        if (messageIdPrefix == null) {
+            messageIdPrefix = Integer.toUnsignedString(unique, Character.MAX_RADIX);
         }
-        return new MessageScan(parts, selection, filter, after, taker);
+        return new MessageScan(parts, messageIdPrefix, selection, filter, after, taker);
     }
 
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */
@@ -301,7 +301,7 @@ public final class Queue implements MessageContainer {
     /** Starts the queue's timers and enforces its limits. */
     public void start() {
         parts.loop().assertCurrent();
-        parts.observers().onStarted();
+        parts.observers().forEach(MessageObserver::onStarted);
         parts.dequeue().deadLetterBacklog().start();
         if (persistence.isRecoveredAsDeleted()) {
             remove();
@@ -548,9 +548,6 @@ public final class Queue implements MessageContainer {
     }
 
     public PreparedMessages prepared() {
-        if (parts.prepared() == null) {
-            parts.setPrepared(new PreparedMessages(parts));
-        }
-        return requireNonNull(parts.prepared());
+        return parts.openPrepared();
     }
 }

@@ -16,6 +16,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.pending.QueueStore;
@@ -85,7 +86,7 @@ public final class QueueConsumerOperations {
     void count(QueueConsumer consumer, int delta) {
 
         queue.services().counters().add(Counter.CONSUMERS, delta);
-        QueueSpec spec = queue.facade().spec();
+        QueueSpec spec = queue.spec();
         if (consumer.isAdmin()) {
             return;
         } else if (spec.routingType() == RoutingType.MULTICAST && delta > 0) {
@@ -105,7 +106,7 @@ public final class QueueConsumerOperations {
     }
 
     private BrokerEvent event(Kind kind, QueueConsumer consumer) {
-        QueueSpec spec = queue.facade().spec();
+        QueueSpec spec = queue.spec();
         Map<Field, Object> fields = EventSource.fieldsOf(spec);
         fields.put(Field.CONNECTION, consumer.client().toString());
         fields.put(Field.CONSUMER_TAG, consumer.spec().tag());
@@ -150,7 +151,7 @@ public final class QueueConsumerOperations {
             queue.remove();
             return;
         }
-        queue.observers().onConsumerEnded();
+        queue.observers().forEach(MessageObserver::onConsumerEnded);
         queue.expiryTimer().restart();
         queue.dispatcher().dispatch();
     }
@@ -203,7 +204,7 @@ public final class QueueConsumerOperations {
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
         if (consumer.isLocal()) {
-            queue.observers().onDrain();
+            queue.observers().forEach(MessageObserver::onDrain);
         }
         if (consumer.prefetchWindow() != null) {
             consumer.prefetchWindow().admitOneMore(); // the client would conclude that the queue is empty
@@ -291,7 +292,7 @@ public final class QueueConsumerOperations {
             return;
         }
         if (!receiver.isAdmin()) {
-            queue.observers().onGet();
+            queue.observers().forEach(MessageObserver::onGet);
         }
         queue.dispatcher().get(receiver, ifEmpty);
     }

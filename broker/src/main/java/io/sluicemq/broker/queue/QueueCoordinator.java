@@ -18,7 +18,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.metrics.QueueCounters;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent;
-import io.sluicemq.broker.observe.traffic.TrafficSeries;
+import io.sluicemq.broker.observe.traffic.TrafficRecorder.TrafficSeries;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.dispatch.AckHandler;
 import io.sluicemq.broker.queue.dispatch.ConsumerTimeoutMonitor;
@@ -28,6 +28,7 @@ import io.sluicemq.broker.queue.enqueue.EnqueueHandler;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.enqueue.ScheduledDeliveryHandler;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.expiry.ExpiryScheduler;
@@ -47,9 +48,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Creates the parts of a queue and runs the steps that involve several of them. */
+/**
+ * Creates the parts of a queue and runs the steps that involve several of them. A feature builds its
+ * store or observer on the public parts.
+ */
 @LoopOwned
-final class QueueCoordinator extends QueueState {
+public final class QueueCoordinator extends QueueState {
 
     private static final Logger LOG = LoggerFactory.getLogger(QueueCoordinator.class);
 
@@ -73,10 +77,6 @@ final class QueueCoordinator extends QueueState {
 
     /** Null until an XA branch uses the queue. */
     private @Nullable PreparedMessages prepared;
-    /** Whether a {@link StoredMessageScan} has skipped the messages of a prepared branch. */
-    private boolean hasUncountedPrepared;
-    /** Null until the first {@link MessageScan}. */
-    private @Nullable String messageIdPrefix;
 
     /** Null until the queue first changes. */
     private @Nullable TrafficSeries traffic;
@@ -93,13 +93,12 @@ final class QueueCoordinator extends QueueState {
         this.host = host;
         this.slowConsumers = new SlowConsumerDetector(this, host.slowConsumerListener());
         QueueStorage storage = host.storageOf(kind());
-        QueueParts parts = new QueueParts(this);
-        this.lastValues = options().lastValueKey() == null ? null : storage.newLastValueIndex(parts);
+        this.lastValues = options().lastValueKey() == null ? null : storage.newLastValueIndex(this);
         this.enqueueHandler = new EnqueueHandler(this, pager, expiry, dispatcher, slowConsumers, lastValues);
         this.scheduled = enqueueHandler.scheduled();
         this.overflow = enqueueHandler.overflow();
         account().gate().setDeadlockBreaker(deadLetters()::releaseDeadLetterCapacity);
-        this.store = storage.newStore(parts);
+        this.store = storage.newStore(this);
         host.addObservers(this);
     }
 
@@ -122,15 +121,15 @@ final class QueueCoordinator extends QueueState {
         return facade;
     }
 
-    QueuePager pager() {
+    public QueuePager pager() {
         return pager;
     }
 
-    Dispatcher dispatcher() {
+    public Dispatcher dispatcher() {
         return dispatcher;
     }
 
-    ExpiryScheduler expiry() {
+    public ExpiryScheduler expiry() {
         return expiry;
     }
 
@@ -146,7 +145,7 @@ final class QueueCoordinator extends QueueState {
         return expiryTimer;
     }
 
-    ConsumerTimeoutMonitor consumerTimeouts() {
+    public ConsumerTimeoutMonitor consumerTimeouts() {
         return consumerTimeouts;
     }
 
@@ -162,16 +161,15 @@ final class QueueCoordinator extends QueueState {
         return scheduled;
     }
 
-    OverflowPolicyHandler overflow() {
+    public OverflowPolicyHandler overflow() {
         return overflow;
     }
 
-    EnqueueHandler enqueueHandler() {
+    public EnqueueHandler enqueueHandler() {
         return enqueueHandler;
     }
 
-    @Nullable
-    LastValueIndex lastValues() {
+    public @Nullable LastValueIndex lastValues() {
         return lastValues;
     }
 
@@ -180,25 +178,11 @@ final class QueueCoordinator extends QueueState {
         return prepared;
     }
 
-    void setPrepared(@Nullable PreparedMessages prepared) {
-        this.prepared = prepared;
-    }
-
-    boolean hasUncountedPrepared() {
-        return hasUncountedPrepared;
-    }
-
-    void setHasUncountedPrepared(boolean hasUncountedPrepared) {
-        this.hasUncountedPrepared = hasUncountedPrepared;
-    }
-
-    @Nullable
-    String messageIdPrefix() {
-        return messageIdPrefix;
-    }
-
-    void setMessageIdPrefix(@Nullable String messageIdPrefix) {
-        this.messageIdPrefix = messageIdPrefix;
+    PreparedMessages openPrepared() {
+        if (prepared == null) {
+            prepared = new PreparedMessages(this);
+        }
+        return prepared;
     }
 
     @Nullable
@@ -302,7 +286,7 @@ final class QueueCoordinator extends QueueState {
                 return rates().totalsWith(ready().size(), facade.gauges().unsettled());
             });
         }
-        if (!removed() && kind().visibility() != QueueKind.Visibility.HIDDEN) {
+        if (!isRemoved() && kind().visibility() != QueueKind.Visibility.HIDDEN) {
             services().traffic().onChanged(traffic);
         }
     }
@@ -331,7 +315,7 @@ final class QueueCoordinator extends QueueState {
         if (lastValues != null) {
             lastValues.resume();
         }
-        if (removed()) {
+        if (isRemoved()) {
             return;
         }
         dispatcher.onReadCompleted();
@@ -365,7 +349,7 @@ final class QueueCoordinator extends QueueState {
 
     @Override
     public void onRedeliveriesChanged() {
-        if (removed()) {
+        if (isRemoved()) {
             return;
         }
         consumerOperations.updateDispatchPause();
@@ -400,7 +384,8 @@ final class QueueCoordinator extends QueueState {
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
         dequeue().countRemoved(reason, count);
         int resident = ready().resident();
-        observers().onCleared(reason, count + resident);
+        long cleared = count + resident;
+        observers().forEach(each -> each.onCleared(reason, cleared));
         long residentBytes = ready().sizeBytes(); // nothing is paged any more
         Supplier<@Nullable QueueEntry> taken = ready().takeResident();
         services().counters().add(Counter.READY_MESSAGES, -resident);
@@ -421,13 +406,13 @@ final class QueueCoordinator extends QueueState {
             });
         }
         dispatcher.onPurged();
-        return count + resident;
+        return cleared;
     }
 
     @Override
     public void remove() {
         loop().assertCurrent();
-        if (removed()) {
+        if (isRemoved()) {
             return;
         }
         redeliveries.requeueAll();
@@ -437,7 +422,7 @@ final class QueueCoordinator extends QueueState {
             services().traffic().onRemoved(traffic);
         }
         host.onRemoved(facade);
-        setRemoved(true);
+        markRemoved();
         account().close();
         purge(true);
         dequeue().notifyIfEmpty();
@@ -455,6 +440,6 @@ final class QueueCoordinator extends QueueState {
             consumer.send(loop(), () -> sink.onCancelled("queue '" + name() + "' was deleted"));
         }
         dispatcher.onQueueDeleted(facade.spec());
-        observers().onQueueDeleted();
+        observers().forEach(MessageObserver::onQueueDeleted);
     }
 }

@@ -4,7 +4,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.admin.StreamView;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.observe.traffic.TrafficSeries;
+import io.sluicemq.broker.observe.traffic.TrafficRecorder.TrafficSeries;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;

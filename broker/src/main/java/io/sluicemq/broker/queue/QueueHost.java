@@ -2,7 +2,7 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.QueueKind;
-import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
+import io.sluicemq.broker.observe.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
@@ -17,7 +17,7 @@ public interface QueueHost {
 
     QueueStorage storageOf(QueueKind kind);
 
-    SlowConsumerListener slowConsumerListener();
+    SlowConsumerReporter slowConsumerListener();
 
     /** Called once, while the queue is being constructed. */
     QueueJournal journalFor(Queue queue);

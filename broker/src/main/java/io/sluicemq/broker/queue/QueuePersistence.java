@@ -10,6 +10,7 @@ import io.sluicemq.broker.queue.checkpoint.IndexSection;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
+import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.index.IndexBlock;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
@@ -93,7 +94,7 @@ public final class QueuePersistence {
         queue.journal().onStored(true, queue.account().usedBytes(), messages.portionBytes());
         queue.rates().countRecovered((long) queue.ready().size() + queue.scheduled().size());
         if (!messages.holds().byBranch().isEmpty()) {
-            queue.facade().prepared().restore(messages.holds());
+            queue.openPrepared().restore(messages.holds());
         }
     }
 
@@ -132,7 +133,7 @@ public final class QueuePersistence {
 
     /** Returns the record that deletes the queue but keeps its pending dead letters recoverable. */
     public TopologyRecord tombstone() {
-        QueueSpec spec = queue.facade().spec();
+        QueueSpec spec = queue.spec();
         return new TopologyRecord.QueueDeclared(
                 queue.account().virtualHost(), queue.id(), queue.name(), false, spec.exclusive(), spec.autoDelete(),
                 null, spec.arguments());
@@ -197,8 +198,8 @@ public final class QueuePersistence {
         return recoveredAsDeleted;
     }
 
-    /** See {@link io.sluicemq.broker.queue.entry.MessageObserver#checkpoint}. */
+    /** See {@link MessageObserver#checkpoint}. */
     public void checkpointObservers(BiConsumer<Byte, byte[]> out) {
-        queue.observers().checkpoint(out);
+        queue.observers().forEach(each -> each.checkpoint(out));
     }
 }

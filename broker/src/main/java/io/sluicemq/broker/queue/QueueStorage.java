@@ -15,7 +15,7 @@ public interface QueueStorage {
     QueueStorage ORDINARY = OrdinaryStore::new;
 
     /** Called once, while the queue is being constructed. */
-    QueueStore newStore(QueueParts parts);
+    QueueStore newStore(QueueCoordinator queue);
 
     /** Returns the collector of a queue's messages during the replay of the journal. */
     default RecoveredMessages newRecovery(QueueSpec spec, QueueOptions options) {
@@ -23,8 +23,8 @@ public interface QueueStorage {
     }
 
     /** Called for a last-value queue, before {@link #newStore}. Only the state, pager and dispatcher exist by then. */
-    default LastValueIndex newLastValueIndex(QueueParts parts) {
-        return new LastValueIndex(parts.state(), parts.pager(), parts.dispatcher());
+    default LastValueIndex newLastValueIndex(QueueCoordinator queue) {
+        return new LastValueIndex(queue, queue.pager(), queue.dispatcher());
     }
 
     /** Returns the error if a declaration has an argument that only another kind of queue supports, or null. */

@@ -64,7 +64,9 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     }
 
     void start() {
-        queue.setHasUncountedPrepared(queue.hasPrepared());
+        if (queue.prepared() != null) {
+            queue.prepared().onSkippedByScan();
+        }
         visits.add(() -> visitScheduled(ScheduledMessage.BEFORE_ALL));
         visits.add(this::visitUnacked);
         for (int i = 0; i < queue.ready().levels(); i++) {

@@ -111,8 +111,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         message = routed;
         properties = content;
         targets.setProperties(useIndex ? content : null);
-        targets.setPublishAddress(steps == null ? routed.address() : null);
-        targets.setAdmitsLateSubscribers(routed.scope() == AddressScope.RETAINED);
+        targets.setPublishAddress(steps == null ? routed.address() : null, routed.scope() == AddressScope.RETAINED);
         diverted = false;
         filtered = false;
         missingTarget = null;

@@ -12,7 +12,10 @@ import io.vavr.Lazy;
 import io.vavr.Tuple2;
 import io.vavr.collection.HashMap;
 import io.vavr.collection.HashSet;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -61,7 +64,7 @@ public final class RoutingTable<Q> {
     private final Object version = new Object();
     private final Lazy<List<Q>> queuesByName = Lazy.of(this::sortQueues);
 
-    RoutingTable(
+    private RoutingTable(
             HashMap<String, Exchange<Q>> exchanges,
             HashMap<String, Q> queues,
             HashMap<String, HashSet<Binding>> toQueues,
@@ -78,26 +81,6 @@ public final class RoutingTable<Q> {
 
     HashMap<String, Q> queueMap() {
         return queues;
-    }
-
-    HashMap<String, Exchange<Q>> exchangeMap() {
-        return exchanges;
-    }
-
-    HashMap<String, HashSet<Binding>> toQueues() {
-        return toQueues;
-    }
-
-    HashMap<String, HashSet<Binding>> toExchanges() {
-        return toExchanges;
-    }
-
-    Object queuesStamp() {
-        return queuesStamp;
-    }
-
-    AddressIndex<Q> addressIndex() {
-        return addresses;
     }
 
     private static ExchangeSpec eventExchange(String name) {
@@ -259,10 +242,6 @@ public final class RoutingTable<Q> {
     public int boundEventExchanges() {
         return Integer.signum(requireNonNull(exchange(ServiceNames.EVENT_EXCHANGE)).bindingCount())
                 + Integer.signum(requireNonNull(exchange(ServiceNames.EVENT_TOPIC_EXCHANGE)).bindingCount());
-    }
-
-    public int queueCount() {
-        return queues.size();
     }
 
     /** Returns an unordered copy, excluding the implicit binding from the default exchange. */
@@ -526,5 +505,108 @@ public final class RoutingTable<Q> {
     private static boolean touchesDefault(Binding binding) {
         return binding.source().equals(DEFAULT)
                 || binding.kind() == Binding.Kind.EXCHANGE && binding.destination().equals(DEFAULT);
+    }
+
+    /**
+     * Removes an existing binding, queue or exchange from a {@link RoutingTable}, cascading to dependent bindings and
+     * to auto-delete exchanges that lose their last binding. Single-use.
+     */
+    private static final class CascadingTopologyRemoval<Q> {
+
+        private HashMap<String, Exchange<Q>> exchanges;
+        private HashMap<String, Q> queues;
+        private HashMap<String, HashSet<Binding>> toQueues;
+        private HashMap<String, HashSet<Binding>> toExchanges;
+        private Object queuesStamp;
+        private AddressIndex<Q> addresses;
+
+        /** A work list instead of recursion, because exchange chains may be long. */
+        private final Deque<String> toDelete = new ArrayDeque<>();
+
+        private final List<Exchange<Q>> deletedExchanges = new ArrayList<>();
+        private final List<Binding> removedBindings = new ArrayList<>();
+
+        CascadingTopologyRemoval(RoutingTable<Q> table) {
+            this.exchanges = table.exchanges;
+            this.queues = table.queues;
+            this.toQueues = table.toQueues;
+            this.toExchanges = table.toExchanges;
+            this.queuesStamp = table.queuesStamp;
+            this.addresses = table.addresses;
+        }
+
+        RoutingTableUpdateResult<Q> removeBinding(Binding binding) {
+            removeTo(binding);
+            removeFrom(binding);
+            return cascade();
+        }
+
+        RoutingTableUpdateResult<Q> removeQueue(String name) {
+            HashSet<Binding> bindings = toQueues.getOrElse(name, HashSet.empty());
+            toQueues = toQueues.remove(name);
+            for (Binding binding : bindings) {
+                removeFrom(binding);
+            }
+            addresses = addresses.withQueue(queues.get(name).get(), false);
+            queues = queues.remove(name);
+            queuesStamp = new Object();
+            return cascade();
+        }
+
+        RoutingTableUpdateResult<Q> removeExchange(String name) {
+            toDelete.add(name);
+            return cascade();
+        }
+
+        private RoutingTableUpdateResult<Q> cascade() {
+            for (String name = toDelete.poll(); name != null; name = toDelete.poll()) {
+                exchanges.get(name).forEach(this::delete);
+            }
+            return new RoutingTableUpdateResult.Applied<>(
+                    new RoutingTable<>(exchanges, queues, toQueues, toExchanges, queuesStamp, addresses),
+                    List.copyOf(deletedExchanges),
+                    List.copyOf(removedBindings));
+        }
+
+        private void delete(Exchange<Q> exchange) {
+            exchanges = exchanges.remove(exchange.name());
+            deletedExchanges.add(exchange);
+            for (Binding binding : exchange.bindingSet()) {
+                removeTo(binding);
+                removedBindings.add(binding);
+            }
+            HashSet<Binding> incoming = toExchanges.getOrElse(exchange.name(), HashSet.empty());
+            toExchanges = toExchanges.remove(exchange.name());
+            for (Binding binding : incoming) {
+                removeFrom(binding);
+            }
+        }
+
+        /** Removes a binding from its destination's index. */
+        private void removeTo(Binding binding) {
+            switch (binding.kind()) {
+                case QUEUE -> toQueues = withoutTo(toQueues, binding);
+                case EXCHANGE -> toExchanges = withoutTo(toExchanges, binding);
+            }
+        }
+
+        private static HashMap<String, HashSet<Binding>> withoutTo(
+                HashMap<String, HashSet<Binding>> to, Binding binding) {
+            HashSet<Binding> rest = to.getOrElse(binding.destination(), HashSet.empty()).remove(binding);
+            return rest.isEmpty() ? to.remove(binding.destination()) : to.put(binding.destination(), rest);
+        }
+
+        /** Removes a binding from its source exchange, which must exist. */
+        private void removeFrom(Binding binding) {
+            Exchange<Q> source = exchanges.get(binding.source()).get();
+            Q queue = binding.kind() == Binding.Kind.QUEUE ? queues.get(binding.destination()).get() : null;
+            Exchange<Q> rest = source.without(binding, queue);
+            exchanges = exchanges.put(rest.name(), rest);
+            addresses = addresses.withBinding(binding, queue, false);
+            removedBindings.add(binding);
+            if (rest.bindingCount() == 0 && rest.spec().autoDelete()) {
+                toDelete.add(rest.name());
+            }
+        }
     }
 }

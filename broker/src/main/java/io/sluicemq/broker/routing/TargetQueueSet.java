@@ -96,11 +96,8 @@ public final class TargetQueueSet<Q> {
         this.usedIndex = usedIndex;
     }
 
-    void setPublishAddress(@Nullable String publishAddress) {
+    void setPublishAddress(@Nullable String publishAddress, boolean admitsLateSubscribers) {
         this.publishAddress = publishAddress;
-    }
-
-    void setAdmitsLateSubscribers(boolean admitsLateSubscribers) {
         this.admitsLateSubscribers = admitsLateSubscribers;
     }
 

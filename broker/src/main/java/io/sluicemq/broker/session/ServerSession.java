@@ -89,15 +89,17 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
     private int openChannels;
 
     /** See {@link SessionRegistry#openDetached}. */
-    private boolean detached;
+    private final boolean detached;
 
     /** Created when the protocol first asks for them. */
     private final List<HostExtension.SessionPart> parts = new ArrayList<>(0);
     /** Null for a local user and for an admin session. */
     private @Nullable ExternalLoginMonitor loginMonitor;
 
-    ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget) {
+    ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget,
+            boolean detached) {
         this.spec = spec;
+        this.detached = detached;
         this.clientId = spec.identity();
         this.host = host;
         this.context = registry.context();
@@ -115,10 +117,6 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
         this.addresses = new SessionAddressOperations(
                 this, this, host, authorizer::permissions,
                 (exchange, key) -> producers.routeOfAddress(exchange, key).targets());
-    }
-
-    void setDetached(boolean detached) {
-        this.detached = detached;
     }
 
     @Override
@@ -362,7 +360,7 @@ public final class ServerSession implements BrokerSession, QueueOwner, UnsentMes
             loginMonitor.close();
         }
         producers.alarm().close();
-        registry.sessions().remove(this);
+        registry.onClosed(this);
         parts.forEach(HostExtension.SessionPart::close);
         budget.close();
         loopTime.close();

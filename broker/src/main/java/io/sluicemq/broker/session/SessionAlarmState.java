@@ -34,7 +34,6 @@ final class SessionAlarmState {
     private static final long TRANSACTION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final SessionTransactions transactions;
-    private final LoopTasks tasks;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final ResourceAlarmMonitor alarms;
@@ -59,7 +58,6 @@ final class SessionAlarmState {
 
     SessionAlarmState(LoopTasks tasks, LoopStorage storage, LoopMemoryTracker memory, SessionSpec spec,
             ConnectionIdentity client, SessionProducers producers) {
-        this.tasks = tasks;
         this.storage = storage;
         this.memory = memory;
         this.alarms = memory.alarms();

@@ -69,7 +69,6 @@ public final class SessionProducers
     private final ConnectionDiskState disk;
     private final ServerSession session;
     private final VirtualHost host;
-    private final LoopTasks tasks;
     private final LoopStorage storage;
     private final LoopMemoryTracker memory;
     private final LoopMetrics metrics;
@@ -96,7 +95,7 @@ public final class SessionProducers
             Authorizer authorizer) {
         this.session = session;
         this.host = session.host();
-        this.tasks = registry.context().tasks();
+        LoopTasks tasks = registry.context().tasks();
         this.storage = registry.context().storage();
         this.memory = registry.context().memory();
         this.metrics = registry.context().metrics();
@@ -638,7 +637,7 @@ public final class SessionProducers
 
     @Override
     public long fairShareBytes() {
-        return memory.fairShareBytes(registry.sessions().size(), alarm.isBlocked());
+        return memory.fairShareBytes(registry.all().size(), alarm.isBlocked());
     }
 
     @Override

@@ -69,10 +69,6 @@ public final class SessionRegistry {
         return context;
     }
 
-    Set<ServerSession> sessions() {
-        return sessions;
-    }
-
     Map<String, DirectReplyAddress> replyAddresses() {
         return replyAddresses;
     }
@@ -191,8 +187,7 @@ public final class SessionRegistry {
     public ServerSession openDetached(SessionSpec spec, VirtualHost host) {
         host.freeze().enter();
         SessionBudget budget = new SessionBudget(this, spec, host.share(Resource.CONNECTION_MEMORY));
-        ServerSession session = new ServerSession(spec, host, this, budget);
-        session.setDetached(true);
+        ServerSession session = new ServerSession(spec, host, this, budget, true);
         sessions.add(session);
         return session;
     }
@@ -205,13 +200,17 @@ public final class SessionRegistry {
 
     private void openSession(
             SessionSpec spec, VirtualHost host, SessionBudget budget, Callback<BrokerSession> callback) {
-        ServerSession session = new ServerSession(spec, host, this, budget);
+        ServerSession session = new ServerSession(spec, host, this, budget, false);
         sessions.add(session);
         session.onOpened();
         callback.onSuccess(session);
         budget.onOpened();
         session.producers().alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
+    }
+
+    void onClosed(ServerSession session) {
+        sessions.remove(session);
     }
 
     private void refreshAlarms() {

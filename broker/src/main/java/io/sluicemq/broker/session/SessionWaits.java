@@ -27,9 +27,7 @@ final class SessionWaits {
 
     /** Call on the session's loop. */
     static Map<WaitReason, String> of(ServerSession session, Map<WaitReason, String> reported) {
-        LoopTasks tasks = session.context().tasks();
         LoopStorage storage = session.context().storage();
-        ResourceAlarmMonitor alarms = session.context().alarms();
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
         if (session.producers().admission().blockingRateLimit() instanceof BlockedReason limit) {

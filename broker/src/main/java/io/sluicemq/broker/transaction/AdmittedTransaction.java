@@ -49,7 +49,7 @@ public final class AdmittedTransaction {
 
     /** Adds the work that is due once the queues have their batches. */
     public SlicedTask onHeld(SlicedTask task) {
-        return task.forEach(publishes, publish -> publish.onEnqueued(storage, memory, counters));
+        return task.forEach(publishes, publish -> publish.onEnqueued(storage));
     }
 
     long journalBytes() {

@@ -18,7 +18,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.flow.AdmissionController;
 import io.sluicemq.broker.flow.NetAdmissionRequest;
 import io.sluicemq.broker.flow.PublishDeferrer;
-import io.sluicemq.broker.flow.RatePermit;
+import io.sluicemq.broker.flow.SessionRateLimits.RatePermit;
 import io.sluicemq.broker.observe.metrics.LoopCounters;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -321,7 +321,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     private void drop(PendingPublish publish, Predicate<QueueProxy> full) {
         QueueProxy[] routed = publish.route().targets();
-        publish.removeTargets(full, storage, memory, counters);
+        publish.removeTargets(full, storage);
         transaction.session().host().observer(storage.loop()).onDropped(publish.historyId(), routed,
                 publish.route().targets());
     }

@@ -71,7 +71,7 @@ final class CommitTask implements Runnable {
         this.done = new Completion(storage.loop()) {
             @Override
             protected void complete(@Nullable BrokerError rejection) {
-                new SlicedTask(tasks).forEach(all, publish -> publish.onEnqueued(storage, memory, counters))
+                new SlicedTask(tasks).forEach(all, publish -> publish.onEnqueued(storage))
                         .then(() -> {
                             ids.release(true);
                             request.buffer().releaseReplies(true);

@@ -267,7 +267,7 @@ final class PendingPublish implements CommittedMessage {
     }
 
     /** Call once the queues have the message. Until then, compaction could not move its records. */
-    void onEnqueued(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
+    void onEnqueued(LoopStorage storage) {
         if (message == null && bodyPosition != BrokerJournal.NONE) {
             storage.journal().onMovable(bodyPosition);
         }
@@ -281,32 +281,30 @@ final class PendingPublish implements CommittedMessage {
     }
 
     /** Removes targets and releases their portions of the records. */
-    void removeTargets(Predicate<QueueProxy> removed, LoopStorage storage, LoopMemoryTracker memory,
-            LoopCounters counters) {
+    void removeTargets(Predicate<QueueProxy> removed, LoopStorage storage) {
         Arrays.stream(route.targets()).filter(removed)
-                .forEach(target -> releasePortion(target, storage, memory, counters));
+                .forEach(target -> releasePortion(target, storage));
         route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
-        releaseUnusedTap(storage, memory, counters);
+        releaseUnusedTap(storage);
     }
 
     /** Removes all targets and releases the records. */
-    void discard(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
+    void discard(LoopStorage storage) {
         for (QueueProxy target : route.targets()) {
-            releasePortion(target, storage, memory, counters);
+            releasePortion(target, storage);
         }
         route = RoutingResult.EMPTY;
-        releaseUnusedTap(storage, memory, counters);
+        releaseUnusedTap(storage);
     }
 
-    private void releaseUnusedTap(LoopStorage storage, LoopMemoryTracker memory, LoopCounters counters) {
+    private void releaseUnusedTap(LoopStorage storage) {
         if (tap != null && !isJournaled()) {
-            releasePortion(tap, storage, memory, counters);
+            releasePortion(tap, storage);
             tap = null;
         }
     }
 
-    private void releasePortion(QueueProxy target, LoopStorage storage, LoopMemoryTracker memory,
-            LoopCounters counters) {
+    private void releasePortion(QueueProxy target, LoopStorage storage) {
         boolean journaled = target.queue().isJournaled();
         if (location(journaled) >= 0) {
             storage.journal().releasePaged(PagedIndex.position(location(journaled)), portion(journaled));

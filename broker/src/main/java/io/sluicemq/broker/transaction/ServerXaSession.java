@@ -1,6 +1,9 @@
 package io.sluicemq.broker.transaction;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
@@ -9,12 +12,21 @@ import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
+import io.sluicemq.api.topology.QueueKind;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.SlicedTask;
+import io.sluicemq.broker.queue.PreparedMessages;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -52,22 +64,6 @@ public final class ServerXaSession implements XaSession {
         this.user = user;
     }
 
-    XaBranchRegistry registry() {
-        return registry;
-    }
-
-    LocalTransaction.Owner owner() {
-        return owner;
-    }
-
-    LoopContext here() {
-        return here;
-    }
-
-    String user() {
-        return user;
-    }
-
     @Override
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
         XaParticipant existing = participants.get(xid);
@@ -75,9 +71,9 @@ public final class ServerXaSession implements XaSession {
             reply(callback).accept(XaParticipant.refusal(refusal));
             return;
         }
-        XaParticipant participant = existing != null ? existing : new XaParticipant(this, xid);
+        XaParticipant participant = existing != null ? existing : new XaParticipant(xid);
         participants.put(xid, participant);
-        participant.addAssociations(1);
+        participant.associations++;
         XaId previous = current;
         current = xid;
         Consumer<XaResult> reply = reply(result -> {
@@ -97,7 +93,7 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void end(XaId xid, EndMode mode, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
-        if (participant != null && participant.associations() > 0) {
+        if (participant != null && participant.associations > 0) {
             dissociate(participant);
             participant.onEnded();
         }
@@ -105,16 +101,16 @@ public final class ServerXaSession implements XaSession {
     }
 
     private void dissociate(XaParticipant participant) {
-        participant.setAssociations(Math.max(0, participant.associations() - 1));
-        if (participant.associations() == 0 && participant.xid().equals(current)) {
+        participant.associations = Math.max(0, participant.associations - 1);
+        if (participant.associations == 0 && participant.xid.equals(current)) {
             current = null;
         }
         removeIfUnused(participant);
     }
 
-    void removeIfUnused(XaParticipant participant) {
-        if (participant.associations() == 0 && participant.isCompleted()
-                && participants.remove(participant.xid(), participant) && !closed) {
+    private void removeIfUnused(XaParticipant participant) {
+        if (participant.associations == 0 && participant.completed
+                && participants.remove(participant.xid, participant) && !closed) {
             memory.adjust(-PARTICIPANT_BYTES);
         }
     }
@@ -126,13 +122,13 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public boolean isAssociated(@Nullable XaId xid) {
-        return participants.get(xid) instanceof XaParticipant participant && participant.associations() > 0;
+        return participants.get(xid) instanceof XaParticipant participant && participant.associations > 0;
     }
 
     @Override
     public PublishResult publish(XaId xid, Message message) {
         if (openParticipant(xid) instanceof XaParticipant participant) {
-            return participant.publish(message);
+            return participant.transaction.publish(message);
         }
         // The result must still report routing errors.
         LocalTransaction discarded = new LocalTransaction(owner, here, _ -> {});
@@ -155,7 +151,7 @@ public final class ServerXaSession implements XaSession {
     /** Returns null, and fails the branch, unless it accepts work from this session. */
     private @Nullable XaParticipant openParticipant(XaId xid) {
         XaParticipant participant = participants.get(xid);
-        if (participant != null && participant.associations() > 0 && participant.isOpen()) {
+        if (participant != null && participant.associations > 0 && participant.open) {
             return participant;
         }
         fail(xid, "it received work outside start and end");
@@ -188,9 +184,9 @@ public final class ServerXaSession implements XaSession {
     }
 
     /** Runs an action on the resource manager's loop if the participant still belongs to a branch. */
-    void withBranch(XaParticipant participant, Consumer<XaBranch> action) {
+    private void withBranch(XaParticipant participant, Consumer<XaBranch> action) {
         registry.execute(() -> {
-            if (registry.find(participant.xid(), user) instanceof XaBranch branch && branch.includes(participant)) {
+            if (registry.find(participant.xid, user) instanceof XaBranch branch && branch.includes(participant)) {
                 action.accept(branch);
             }
         });
@@ -222,7 +218,7 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void rollback(XaId xid, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
-        while (participant != null && participant.associations() > 0) {
+        while (participant != null && participant.associations > 0) {
             dissociate(participant);
         }
         fail(xid, "the client requested it"); // ends a prepare that waits for capacity
@@ -274,5 +270,230 @@ public final class ServerXaSession implements XaSession {
 
     private <T> Consumer<T> reply(Consumer<T> callback) {
         return result -> here.loop().execute(() -> callback.accept(result));
+    }
+
+    /** One session's work in one branch. Owned by the session's loop, and may outlive the session. */
+    @LoopOwned
+    final class XaParticipant {
+
+        /** A branch's prepared entries in a set of queues. */
+        record Holdings(Set<Queue> queues, long sends, long acknowledgements, long messageBytes, int directReplies) {}
+
+        private static final AdmittedTransaction.Batch NO_SENDS = new AdmittedTransaction.Batch(List.of(), false);
+
+        private final XaId xid;
+        /** Starts without an end. The sessions of an OpenWire connection share one participant. */
+        private int associations;
+
+        private final LocalTransaction transaction;
+        private final List<Delivery> deliveries = new ArrayList<>(0);
+        private final List<Function<Boolean, List<Delivery>>> undoAcknowledgements = new ArrayList<>(0);
+        private @Nullable AdmittedTransaction admitted;
+        private boolean open = true;
+        private boolean prepared;
+        private boolean completed;
+
+        /** The charges to the user for work that is ended but not prepared, and for a closed session. */
+        private long workBytes;
+        private long closedSessionBytes;
+
+        private long journalBytes;
+
+        XaParticipant(XaId xid) {
+            this.xid = xid;
+            this.transaction = new LocalTransaction(owner, here, _ -> withBranch(
+                    this,
+                    branch -> branch.abort(XaResult.Code.XA_RBTIMEOUT, "it exceeded limits.transaction-timeout")));
+        }
+
+        Loop loop() {
+            return here.loop();
+        }
+
+        /** @param undo runs on a rollback with whether the work was prepared, and returns the deliveries to requeue */
+        void acknowledge(List<Delivery> acknowledged, Function<Boolean, List<Delivery>> undo) {
+            transaction.settle(acknowledged, Delivery.Outcome.ACCEPTED);
+            deliveries.addAll(acknowledged);
+            undoAcknowledgements.add(undo);
+        }
+
+        /**
+         * Ended work can outlive its session, so it counts against the user's limit. It stays in memory up to half of
+         * it.
+         */
+        void onEnded() {
+            if (!open) {
+                return;
+            }
+            transaction.markActive();
+            if (!tryChargeWork(userMemory().limit() / 2)) {
+                transaction.uncommitted().pageOutAll();
+                // A large transaction has its own limit, and can still commit in one phase.
+                if (!tryChargeWork(0) && !TransactionBuffer.isLarge(uncommittedBytes())) {
+                    abortAtLimit();
+                }
+            }
+        }
+
+        /** No alarm can page out or roll back the work of a closed session, so it must fit the user's limit now. */
+        void onSessionClosed(long sessionBytes) {
+            if (!completed) {
+                closedSessionBytes = sessionBytes;
+                adjustMemory(sessionBytes);
+                here.memory().adjust(sessionBytes);
+            }
+            if (open && associations == 0) {
+                transaction.uncommitted().pageOutAll();
+                if (!tryChargeWork(0)) {
+                    abortAtLimit();
+                }
+            }
+        }
+
+        private long uncommittedBytes() {
+            return transaction.uncommitted().memoryBytes() + (long) Message.OVERHEAD_BYTES * deliveries.size();
+        }
+
+        private boolean tryChargeWork(long headroom) {
+            setJournalBytes(transaction.uncommitted().journalBytes());
+            long bytes = uncommittedBytes() - workBytes;
+            if (bytes <= 0) {
+                userMemory().acquire(bytes);
+            } else if ((headroom > 0 && bytes > userMemory().headroom() - headroom)
+                    || !userMemory().tryAcquire(bytes)) {
+                return false;
+            }
+            here.counters().add(Counter.XA_BYTES, bytes);
+            workBytes += bytes;
+            return true;
+        }
+
+        private Share userMemory() {
+            return registry.memory().user(user);
+        }
+
+        private void abortAtLimit() {
+            BrokerError error = registry.memoryLimitReached(user);
+            here.metrics().limitExceeded("XA branch " + xid + ", because " + describe(error));
+            withBranch(this, branch -> branch.abort(error));
+        }
+
+        private void adjustMemory(long bytes) {
+            if (bytes != 0) {
+                userMemory().acquire(bytes);
+                here.counters().add(Counter.XA_BYTES, bytes);
+            }
+        }
+
+        private void setJournalBytes(long bytes) {
+            if (bytes != journalBytes) {
+                registry.journalBytes().user(user).acquire(bytes - journalBytes);
+                journalBytes = bytes;
+                owner.transactions().disk().onUsageChanged();
+            }
+        }
+
+        /** Reserves capacity and hands the work to the queues. {@code held} runs when their records are appended. */
+        void prepare(long branch, boolean onePhase, Consumer<Holdings> held, Consumer<BrokerError> failed) {
+            if (!open) {
+                failed.accept(new BrokerError.Unavailable("a session's work was discarded"));
+                return;
+            }
+            open = false;
+            transaction.admit(!onePhase, result -> hold(branch, result, held), failed::accept);
+        }
+
+        static XaResult refusal(BrokerError error) {
+            return new XaResult(XaResult.Code.XAER_RMERR, describe(error), error);
+        }
+
+        static String describe(BrokerError error) {
+            return switch (error) {
+                case BrokerError.AddressFull full -> "address '" + full.address() + "' is full: " + full.reason();
+                case BrokerError.LimitReached limit ->
+                    "the limit of " + limit.limit() + " " + limit.resource() + " is reached (" + limit.name() + ")";
+                case BrokerError.Overloaded overloaded -> overloaded.reason();
+                case BrokerError.Unavailable unavailable -> unavailable.reason();
+                case BrokerError.InvalidArgument invalid -> invalid.reason();
+                case BrokerError.NotFound deleted -> "queue '" + deleted.name() + "' was deleted";
+                default -> error.toString();
+            };
+        }
+
+        private void hold(long branch, AdmittedTransaction result, Consumer<Holdings> held) {
+            admitted = result;
+            prepared = true;
+            adjustMemory(-workBytes); // the branch charges the holdings instead
+            workBytes = 0;
+            setJournalBytes(result.journalBytes());
+            Map<Queue, AdmittedTransaction.Batch> batches = result.batches();
+            Map<Queue, List<QueueEntry>> entries = new HashMap<>();
+            for (Delivery delivery : deliveries) {
+                if (delivery.origin() instanceof QueueEntry entry && !entry.isUnsettledCopy()) {
+                    Queue queue = Queue.of(entry);
+                    entries.computeIfAbsent(queue, _ -> new ArrayList<>()).add(entry);
+                    batches.putIfAbsent(queue, NO_SENDS);
+                }
+            }
+            long sends = batches.entrySet().stream()
+                    .filter(each -> each.getKey().kind().visibility() != QueueKind.Visibility.HIDDEN)
+                    .mapToLong(each -> each.getValue().messages().size()).sum();
+            Function<Queue, SlicedTask.Step> hold = queue -> {
+                AdmittedTransaction.Batch batch = requireNonNull(batches.get(queue));
+                List<QueueEntry> acknowledged = entries.getOrDefault(queue, List.of());
+                return SlicedTask.ranges(Math.max(batch.messages().size(), acknowledged.size()),
+                        (from, to) -> queue.prepared().hold(branch, PreparedMessages.slice(batch.messages(), from, to),
+                                batch.reserved(), PreparedMessages.slice(acknowledged, from, to)));
+            };
+            Holdings holdings =
+                    new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes(),
+                            result.directReplies());
+            registry.onQueues(loop(), batches.keySet(), hold,
+                    () -> result.onHeld(new SlicedTask(here.tasks())).then(() -> held.accept(holdings)).start());
+        }
+
+        /** Fails a prepare that waits for capacity. */
+        void cancelPrepare() {
+            owner.admission().cancel(transaction);
+        }
+
+        /** Releases or transfers the capacity. The caller starts the task, which on commit settles the deliveries. */
+        SlicedTask complete(boolean commit) {
+            SlicedTask task = new SlicedTask(here.tasks());
+            open = false;
+            completed = true;
+            adjustMemory(-workBytes - closedSessionBytes);
+            here.memory().adjust(-closedSessionBytes);
+            workBytes = 0;
+            closedSessionBytes = 0;
+            setJournalBytes(0);
+            transaction.rollback();
+            if (admitted != null) {
+                admitted.complete(commit, task);
+                admitted = null;
+            }
+            if (commit) {
+                task.forEach(deliveries, delivery -> delivery.settle(Delivery.Outcome.ACCEPTED));
+                undoAcknowledgements.clear();
+            }
+            removeIfUnused(this);
+            return task.then(deliveries::clear);
+        }
+
+        /** Returns a task to start after a rollback, once the queues no longer hold the messages for this branch. */
+        SlicedTask returnDeliveries() {
+            List<Delivery> requeued = new ArrayList<>();
+            SlicedTask task = new SlicedTask(here.tasks());
+            task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.apply(prepared)));
+            undoAcknowledgements.clear();
+            int[] next = {0};
+            return task.repeat(() -> {
+                boolean found = next[0] < requeued.size();
+                if (found) {
+                    requeued.get(next[0]++).settle(Delivery.Outcome.REQUEUED);
+                }
+                return found;
+            });
+        }
     }
 }

@@ -21,6 +21,7 @@ import io.sluicemq.broker.journal.XaRecord.State;
 import io.sluicemq.broker.observe.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
+import io.sluicemq.broker.transaction.ServerXaSession.XaParticipant;
 import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

@@ -26,6 +26,7 @@ import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.broker.resource.memory.LargestHolders;
 import io.sluicemq.broker.resource.memory.MemoryHolderTracker;
+import io.sluicemq.broker.transaction.ServerXaSession.XaParticipant;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;

@@ -13,15 +13,19 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.api.session.ResumableSession.Will;
 import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Resource;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopStorage;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.host.HostExtension;
 import io.sluicemq.broker.host.QueueOwner;
@@ -39,6 +43,7 @@ import io.vavr.collection.TreeMap;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -48,6 +53,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -107,23 +113,23 @@ public final class ClientSessionRegistry implements HostExtension {
     void open(Request request) {
         ClientSession found = sessions.get(request.clientId());
         String user = request.owner().principal().id();
-        boolean own = found != null && found.state().user().equals(user);
+        boolean own = found != null && found.state.user().equals(user);
         if (found != null && !own && isInUse(found)) {
             String reason = "client ID '" + request.clientId() + "' belongs to another user";
             host.home().metrics().accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
             request.response().failed(loop(), new BrokerError.AccessRefused(
                     user, BrokerError.Kind.QUEUE, found.queue(), host.name(), reason));
-        } else if (found != null && found.holder() != null) {
-            if (found.successor() != null) {
-                found.successor().response().failed(
+        } else if (found != null && found.holder != null) {
+            if (found.successor != null) {
+                found.successor.response().failed(
                         loop(), new BrokerError.IdentityInUse(request.clientId(), host.name()));
             }
-            found.setSuccessor(request);
-            found.holder().takeOver().run();
+            found.successor = request;
+            found.holder.takeOver().run();
         } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
-            found.setHolder(request);
+            found.holder = request;
             setAbsent(found, false);
-            update(found, found.state().with(request.expiryMillis(), 0));
+            update(found, found.state.with(request.expiryMillis(), 0));
             host.home().storage().whenDurable(() -> request.response().done(loop(), opened(found, true)));
         } else if (request.expiryMillis() == 0 || host.topology().chargeReserve(request.owner(),
                 new State(0, host.name(), request.clientId(), user, request.expiryMillis(), 0)::encode,
@@ -136,11 +142,11 @@ public final class ClientSessionRegistry implements HostExtension {
     }
 
     private Opened opened(ClientSession session, boolean resumed) {
-        return new Opened(session, resumed, pendingWills.getOrDefault(session.state().clientId(), TreeMap.empty()));
+        return new Opened(session, resumed, pendingWills.getOrDefault(session.state.clientId(), TreeMap.empty()));
     }
 
     private boolean isInUse(ClientSession session) {
-        return session.holder() != null || hasQueues(session)
+        return session.holder != null || hasQueues(session)
                 || (session.hasWillOrReceivedIds() && !hasLostItsQueue(session));
     }
 
@@ -165,8 +171,8 @@ public final class ClientSessionRegistry implements HostExtension {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
-                .filter(each -> each.state().user().equals(user))
-                .filter(each -> each.holder() == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
+                .filter(each -> each.state.user().equals(user))
+                .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
                 .limit(MAX_EVICTIONS)
                 .toList();
         empty.forEach(this::end);
@@ -181,7 +187,7 @@ public final class ClientSessionRegistry implements HostExtension {
             return;
         }
         ClientSession session = add(state, request.expiryMillis() > 0);
-        session.setHolder(request);
+        session.holder = request;
         session.append(host.home().storage(), state);
         host.home().counters().increment(Counter.RESUMABLE_SESSIONS);
         Runnable respond = () -> request.response().done(loop(), opened(session, false));
@@ -204,8 +210,8 @@ public final class ClientSessionRegistry implements HostExtension {
 
     /** Stores a new state, and schedules what is due next if the session has no connection. */
     private void update(ClientSession session, State state) {
-        session.memory().acquire(bytesOf(state) - bytesOf(session.state()));
-        session.setState(state);
+        session.memory().acquire(bytesOf(state) - bytesOf(session.state));
+        session.state = state;
         session.storeState(host.home().storage());
         schedule(session);
     }
@@ -217,23 +223,23 @@ public final class ClientSessionRegistry implements HostExtension {
     }
 
     private void schedule(ClientSession session) {
-        State state = session.state();
-        if (session.timer() != null) {
-            session.timer().cancel();
-            session.setTimer(null);
+        State state = session.state;
+        if (session.timer != null) {
+            session.timer.cancel();
+            session.timer = null;
         }
         boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
         long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
         if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
-            if (session.closedNanos() == 0) {
+            if (session.closedNanos == 0) {
                 long closedFor = Math.max(0, loop().currentTimeMillis() - state.closedMillis());
-                session.setClosedNanos(loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor));
+                session.closedNanos = loop().nanoTime() - TimeUnit.MILLISECONDS.toNanos(closedFor);
             }
             long remaining =
-                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos()));
-            session.setTimer(loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
+                    Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(loop().nanoTime() - session.closedNanos));
+            session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (host.freeze().isFrozen()) {
-                    session.setTimer(null);
+                    session.timer = null;
                 } else if (willFirst) {
                     publishWill(session);
                     update(session, state.with(state.expiryMillis(), state.closedMillis()));
@@ -241,7 +247,7 @@ public final class ClientSessionRegistry implements HostExtension {
                     host.home().counters().increment(Counter.EXPIRED_SESSIONS);
                     end(session);
                 }
-            }));
+            });
         }
     }
 
@@ -249,26 +255,26 @@ public final class ClientSessionRegistry implements HostExtension {
     void close(ClientSession session, long expiryMillis, @Nullable Will will) {
         boolean ends = expiryMillis == 0 || !session.durable() || host.isDeleted();
         boolean delayed = will != null && will.delayMillis() > 0 && !ends;
-        UserPrincipal user = will == null ? null : requireNonNull(session.holder()).owner().principal();
-        session.setHolder(null);
+        UserPrincipal user = will == null ? null : requireNonNull(session.holder).owner().principal();
+        session.holder = null;
         if (!ends) {
             setOfflineTopics(session); // the session may subscribe to its own will
         }
         if (will != null && !delayed) {
-            publishWill(requireNonNull(user), session.state().clientId(), will.message());
+            publishWill(requireNonNull(user), session.state.clientId(), will.message());
         }
         if (ends) {
             end(session);
         } else {
-            session.setClosedNanos(0);
-            State closed = session.state().with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
+            session.closedNanos = 0;
+            State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
             update(session, will != null && delayed
                     ? closed.withWill(will.delayMillis(), will.message().scope() == AddressScope.RETAINED,
                             encode(will.message()), claimsOf(requireNonNull(user), closed.clientId(), will.message()))
                     : closed);
         }
-        if (session.successor() instanceof Request next) {
-            session.setSuccessor(null);
+        if (session.successor instanceof Request next) {
+            session.successor = null;
             open(next);
         }
     }
@@ -325,14 +331,14 @@ public final class ClientSessionRegistry implements HostExtension {
         addPendingWills(clientId, will.routingKey(), 1);
         new WillPublisher(connections, host, user, clientId, () -> {
             TreeMap<String, Integer> remaining = addPendingWills(clientId, will.routingKey(), -1);
-            if (sessions.get(clientId) instanceof ClientSession session && session.holder() != null) {
-                session.holder().onWillEnded().accept(remaining);
+            if (sessions.get(clientId) instanceof ClientSession session && session.holder != null) {
+                session.holder.onWillEnded().accept(remaining);
             }
         }).publish(will);
     }
 
     private void publishWill(ClientSession session) {
-        State state = session.state();
+        State state = session.state;
         if (state.will().bytes().length == 0) {
             return;
         }
@@ -356,7 +362,7 @@ public final class ClientSessionRegistry implements HostExtension {
     /** Ends or only counts the idle sessions of a user, or of all users if it is null. May be called from any thread. */
     public CompletableFuture<Integer> endIdle(@Nullable String user, Duration idle, boolean dryRun) {
         return BatchedLoopQuery.queryAll(loop(), sessions::values, BatchedLoopQuery.QUEUES, session -> {
-            if (!isIdle(session, idle) || (user != null && !user.equals(session.state().user()))) {
+            if (!isIdle(session, idle) || (user != null && !user.equals(session.state.user()))) {
                 return null;
             }
             if (!dryRun) {
@@ -373,8 +379,8 @@ public final class ClientSessionRegistry implements HostExtension {
     }
 
     private boolean isIdle(ClientSession session, Duration idle) {
-        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state().closedMillis());
-        return session.holder() == null && sessions.get(session.state().clientId()) == session
+        long closedForMillis = Math.max(0, loop().currentTimeMillis() - session.state.closedMillis());
+        return session.holder == null && sessions.get(session.state.clientId()) == session
                 && Duration.ofMillis(closedForMillis).compareTo(idle) >= 0;
     }
 
@@ -385,18 +391,18 @@ public final class ClientSessionRegistry implements HostExtension {
 
     /** Ends a session, unless it has ended or a connection still has to close it. */
     private void end(ClientSession session) {
-        if (session.holder() != null || !sessions.remove(session.state().clientId(), session)) {
+        if (session.holder != null || !sessions.remove(session.state.clientId(), session)) {
             return;
         }
-        if (session.timer() != null) {
-            session.timer().cancel();
+        if (session.timer != null) {
+            session.timer.cancel();
         }
         publishWill(session);
         session.append(host.home().storage(), new SessionRecord.Ended(session.id()));
         setAbsent(session, false);
         sharedQueuesOf(session).forEach(this::leave);
         deleteQueue(session.queue(), () -> {});
-        session.memory().release(bytesOf(session.state()) + session.values().keySet().toJavaStream()
+        session.memory().release(bytesOf(session.state) + session.values().keySet().toJavaStream()
                 .mapToLong(ClientSession::bytesOf).sum());
         host.home().counters().decrement(Counter.RESUMABLE_SESSIONS);
     }
@@ -438,7 +444,7 @@ public final class ClientSessionRegistry implements HostExtension {
         for (ClientSession session : sessions.values()) {
             if (session.durable()) {
                 session.storeState(host.home().storage());
-                out.add(CheckpointChunkType.SESSION, session.storedState().encode());
+                out.add(CheckpointChunkType.SESSION, session.storedState.encode());
                 session.values().forEach((name, value) -> out.add(CheckpointChunkType.SESSION,
                         new SessionRecord.Value(session.id(), name, value, 0, 0).encode()));
             }
@@ -461,8 +467,8 @@ public final class ClientSessionRegistry implements HostExtension {
         Set<String> used = new HashSet<>(members.keySet());
         for (ClientSession session : new ArrayList<>(sessions.values())) {
             used.add(session.queue());
-            if (session.holder() == null && session.state().closedMillis() == 0) {
-                close(session, session.state().expiryMillis(), null);
+            if (session.holder == null && session.state.closedMillis() == 0) {
+                close(session, session.state.expiryMillis(), null);
             } else {
                 setOfflineTopics(session);
                 schedule(session);
@@ -471,5 +477,175 @@ public final class ClientSessionRegistry implements HostExtension {
         host.table().queues().stream().map(QueueProxy::spec)
                 .filter(queue -> queue.kind() == QueueKind.SESSION && !used.contains(queue.name()))
                 .forEach(queue -> deleteQueue(queue.name(), () -> {}));
+    }
+
+    /**
+     * The state of a resumable session. The loop of the connection that holds it changes its values, and journals each
+     * change in the same task, so that a checkpoint's barrier covers it. The other fields belong to its registry.
+     */
+    static final class ClientSession {
+        /** Measured with the registry's entry, the ledger's entry and a timer, without the names. */
+        static final long SESSION_BYTES = 592;
+
+        private static final long VALUE_BYTES = 144;
+        /** A session can always have this many values, so that it stays usable when the memory is exhausted. */
+        private static final int MIN_VALUES = 8;
+        private static final int MAX_GUARANTEED_NAME_LENGTH = 520;
+        /**
+         * The Receive Maximum of MQTT. Clients may ignore it, so more IDs are accepted until half the memory is used.
+         */
+        private static final int RECEIVE_MAXIMUM = 1024;
+
+        private static final String SUBSCRIPTION = "s";
+
+        /** Whether it outlives its connection. */
+        private final boolean durable;
+
+        private final long id;
+        private final String queue;
+
+        private SessionRecord.State state;
+        /** The state that recovery finds. */
+        private SessionRecord.State storedState;
+        private @Nullable Request holder;
+        private @Nullable Request successor;
+        private Loop.@Nullable Timer timer;
+        /** When its last connection ended, on the monotonic clock; 0 until its timer is first set. */
+        private long closedNanos;
+
+        private final SnapshotRef<io.vavr.collection.HashMap<String, Long>> values =
+                new SnapshotRef<>(io.vavr.collection.HashMap.empty());
+        private final Share memory;
+        private int receivedIds;
+
+        ClientSession(SessionRecord.State state, boolean durable, Share memory) {
+            this.state = state;
+            this.storedState = state;
+            this.id = state.id();
+            this.queue = SessionQueues.ofClient(state.clientId());
+            this.durable = durable;
+            this.memory = memory;
+        }
+
+        boolean durable() {
+            return durable;
+        }
+
+        long id() {
+            return id;
+        }
+
+        String queue() {
+            return queue;
+        }
+
+        Share memory() {
+            return memory;
+        }
+
+        io.vavr.collection.HashMap<String, Long> values() {
+            return values.get();
+        }
+
+        static long bytesOf(String name) {
+            return VALUE_BYTES + 2L * name.length();
+        }
+
+        /** Returns whether topology memory has capacity for a value. */
+        boolean hasCapacityFor(String name) {
+            if ((values().size() < MIN_VALUES && name.length() <= MAX_GUARANTEED_NAME_LENGTH)
+                    || values().containsKey(name)) {
+                return true;
+            }
+            boolean excess = receivedIds >= RECEIVE_MAXIMUM && name.startsWith(SessionRecord.RECEIVED);
+            return excess ? memory.parent().used() < memory.parent().limit() / 2 : memory.fits(bytesOf(name));
+        }
+
+        /** Returns whether the session's user has used seven eighths of its share of topology memory. */
+        boolean isMemoryShort() {
+            Share user = memory.parent();
+            return user.headroom() < user.limit() / 8;
+        }
+
+        /** Returns whether ending the session would publish a will, or forget the ID of a received message. */
+        boolean hasWillOrReceivedIds() {
+            return state.will().bytes().length > 0 || receivedIds > 0;
+        }
+
+        /** Changes a value without journaling it. */
+        void set(String name, long value) {
+            if (!values().containsKey(name)) {
+                memory.acquire(bytesOf(name));
+                receivedIds += name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
+            }
+            values.publish(values().put(name, value));
+        }
+
+        void put(LoopStorage storage, String name, long value, long queueId, long position) {
+            set(name, value);
+            append(storage, new SessionRecord.Value(id, name, value, queueId, position));
+        }
+
+        void remove(LoopStorage storage, String name) {
+            if (values().containsKey(name)) {
+                memory.release(bytesOf(name));
+                receivedIds -= name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
+                values.publish(values().remove(name));
+                append(storage, new SessionRecord.Removed(id, name));
+            }
+        }
+
+        /**
+         * Journals a changed state. While the journal's reserve is low, the session stays stored as connected, so that
+         * reconnects write nothing. A restart then begins its expiry anew, as for a client that was connected.
+         */
+        void storeState(LoopStorage storage) {
+            boolean outlivesState =
+                    storedState.closedMillis() == 0 && storedState.expiryMillis() >= state.expiryMillis();
+            if (!storedState.equals(state) && !(outlivesState && storage.journal().isReserveLow())) {
+                storedState = state;
+                append(storage, state);
+            }
+        }
+
+        void append(LoopStorage storage, SessionRecord record) {
+            if (durable) {
+                storage.journal().append(record);
+            }
+        }
+
+        /** Returns the name of the value that holds a subscription's options. A group has no slash. */
+        static String nameOf(Subscription subscription) {
+            return SUBSCRIPTION + subscription.group() + "/" + subscription.key();
+        }
+
+        List<Subscription> subscriptions() {
+            return values().iterator().filter(each -> each._1.startsWith(SUBSCRIPTION)).map(each -> {
+                String[] parts = each._1.substring(SUBSCRIPTION.length()).split("/", 2);
+                return new Subscription(parts[0], parts[1], each._2);
+            }).toJavaList();
+        }
+
+        String queueOf(Subscription subscription) {
+            return subscription.group().isEmpty()
+                    ? queue
+                    : SessionQueues.ofGroup(subscription.group(), subscription.key());
+        }
+
+        /** Returns a test that excludes the topics which only subscriptions with QoS 0 match. */
+        Predicate<String> offlineTopics() {
+            List<Subscription> own = subscriptions().stream().filter(each -> each.group().isEmpty()).toList();
+            if (own.stream().allMatch(Subscription::collectsOffline)) {
+                return _ -> true;
+            }
+            TopicFilterMap<Boolean> filters = new TopicFilterMap<>();
+            own.stream().sorted(Comparator.comparing(Subscription::key))
+                    .forEach(each -> filters.put(each.key(), each.collectsOffline()));
+            return topic -> {
+                List<Boolean> matches = new ArrayList<>();
+                filters.forEachMatch(topic, matches::add);
+                return matches.isEmpty() || matches.contains(true);
+            };
+        }
     }
 }

@@ -2,7 +2,7 @@ package io.sluicemq.broker.feature.mqttsession;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.OrdinaryStore;
-import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.pending.QueueStore;
@@ -15,21 +15,21 @@ import java.util.TreeMap;
 public final class RetainedStore extends OrdinaryStore {
     public static final QueueStorage STORAGE = new QueueStorage() {
         @Override
-        public QueueStore newStore(QueueParts parts) {
-            return new RetainedStore(parts);
+        public QueueStore newStore(QueueCoordinator queue) {
+            return new RetainedStore(queue);
         }
 
         @Override
-        public LastValueIndex newLastValueIndex(QueueParts parts) {
-            return new RetainedTopicIndex(parts, new TreeMap<>());
+        public LastValueIndex newLastValueIndex(QueueCoordinator queue) {
+            return new RetainedTopicIndex(queue, new TreeMap<>());
         }
     };
 
     private final RetainedTopicIndex topics;
 
-    private RetainedStore(QueueParts parts) {
-        super(parts);
-        this.topics = (RetainedTopicIndex) Objects.requireNonNull(parts.lastValues());
+    private RetainedStore(QueueCoordinator queue) {
+        super(queue);
+        this.topics = (RetainedTopicIndex) Objects.requireNonNull(queue.lastValues());
     }
 
     RetainedTopicIndex topics() {

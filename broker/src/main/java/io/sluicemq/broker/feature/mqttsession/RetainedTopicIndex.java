@@ -14,7 +14,7 @@ import io.sluicemq.base.TopicFilterMap;
 import io.sluicemq.base.resource.Holder;
 import io.sluicemq.base.resource.Share;
 import io.sluicemq.broker.eventloop.FanOutState;
-import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.enqueue.LastValueIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -75,10 +75,10 @@ final class RetainedTopicIndex extends LastValueIndex implements PublisherCharge
     private final SnapshotRef<io.vavr.collection.HashMap<Object, Integer>> sizes =
             new SnapshotRef<>(io.vavr.collection.HashMap.empty());
 
-    RetainedTopicIndex(QueueParts parts, TreeMap<Object, Value> values) {
-        super(parts.state(), parts.pager(), parts.dispatcher(), values);
-        this.queue = parts.state();
-        this.pager = parts.pager();
+    RetainedTopicIndex(QueueCoordinator queue, TreeMap<Object, Value> values) {
+        super(queue, queue.pager(), queue.dispatcher(), values);
+        this.queue = queue;
+        this.pager = queue.pager();
         this.values = values;
     }
 

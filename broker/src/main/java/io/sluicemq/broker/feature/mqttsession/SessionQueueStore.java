@@ -4,7 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.OrdinaryStore;
-import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -23,9 +23,9 @@ public final class SessionQueueStore extends OrdinaryStore {
 
     private Predicate<String> offlineTopics = _ -> true;
 
-    private SessionQueueStore(QueueParts parts) {
-        super(parts);
-        this.queue = parts.state();
+    private SessionQueueStore(QueueCoordinator queue) {
+        super(queue);
+        this.queue = queue;
     }
 
     /** @param proxy a queue with a name from {@code SessionQueues}, which no other kind can have */

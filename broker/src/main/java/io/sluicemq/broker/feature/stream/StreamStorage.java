@@ -2,7 +2,7 @@ package io.sluicemq.broker.feature.stream;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.QueueStorage;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.pending.QueueStore;
@@ -47,8 +47,8 @@ public final class StreamStorage implements QueueStorage {
     }
 
     @Override
-    public QueueStore newStore(QueueParts parts) {
-        return new StreamStore(parts);
+    public QueueStore newStore(QueueCoordinator queue) {
+        return new StreamStore(queue);
     }
 
     @Override

@@ -11,13 +11,12 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.topology.QueueKind;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
-import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.pending.QueueStore;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.util.Comparator;
@@ -34,19 +33,17 @@ final class StreamStore implements QueueStore {
     /** Replaces the message of every delivery that has been sent, because no outcome needs it. */
     private static final Message SENT = Message.placeholder(0, 0, 0);
 
-    private final QueueParts parts;
-    private final QueueState queue;
+    private final QueueCoordinator queue;
     private final StreamMessages messages;
     private final StreamScanner scanner;
 
     /** The size to which the stream is being shrunk once. */
     private long shrinkToBytes = Long.MAX_VALUE;
 
-    StreamStore(QueueParts parts) {
-        this.parts = parts;
-        this.queue = parts.state();
-        this.messages = new StreamMessages(queue, parts.pager());
-        this.scanner = new StreamScanner(queue, messages, parts.pager(), parts.dispatcher());
+    StreamStore(QueueCoordinator queue) {
+        this.queue = queue;
+        this.messages = new StreamMessages(queue, queue.pager());
+        this.scanner = new StreamScanner(queue, messages, queue.pager(), queue.dispatcher());
     }
 
     @Override
@@ -58,7 +55,7 @@ final class StreamStore implements QueueStore {
     @Override
     public boolean add(Message message, long position, int portion) {
         if (position != QueueEntry.NOT_JOURNALED) {
-            parts.enqueue().appendOrSchedule(message, position, portion);
+            queue.enqueueHandler().appendOrSchedule(message, position, portion);
             return true;
         }
         long written = queue.journal().writeDurable(message);
@@ -67,7 +64,7 @@ final class StreamStore implements QueueStore {
             queue.account().recordRejected();
             queue.dequeue().releaseRejected(message, position, portion, true);
         } else {
-            parts.enqueue().appendOrSchedule(message, written, queue.journal().lastRecordBytes());
+            queue.enqueueHandler().appendOrSchedule(message, written, queue.journal().lastRecordBytes());
         }
         return written >= 0;
     }
@@ -84,8 +81,8 @@ final class StreamStore implements QueueStore {
         messages.append(position, portion, message.headerBytes(), message.bodyBytes());
         releaseTopicCharge(message.charge());
         queue.memory().releaseUnretained(message);
-        parts.expiry().trackPaged();
-        parts.overflow().dropOverflow();
+        queue.expiry().trackPaged();
+        queue.overflow().dropOverflow();
     }
 
     @Override
@@ -130,7 +127,7 @@ final class StreamStore implements QueueStore {
     @Override
     public void shrink(long maxBytes) {
         shrinkToBytes = Math.min(shrinkToBytes, maxBytes);
-        parts.overflow().dropOverflow();
+        queue.overflow().dropOverflow();
     }
 
     @Override
@@ -169,16 +166,16 @@ final class StreamStore implements QueueStore {
 
     @Override
     public boolean isDrained(QueueConsumer consumer, long pageInTarget, long[] ends) {
-        return consumer.cursor().hasReached(ends) || !parts.pager().mayScan();
+        return consumer.cursor().hasReached(ends) || !queue.pager().mayScan();
     }
 
     /** Any outcome frees the consumer's prefetch. Only a message that has not reached the client is sent again. */
     @Override
     public void settle(QueueEntry entry, Outcome outcome, @Nullable Completion completion, boolean committed) {
-        parts.consumerTimeouts().onSettled(entry);
+        queue.consumerTimeouts().onSettled(entry);
         QueueConsumer consumer = entry.assignedConsumer();
         consumer.onSettled(entry.windowBytes());
-        parts.dispatcher().onSettled(entry);
+        queue.dispatcher().onSettled(entry);
         if (outcome == Outcome.RELEASED && !consumer.hasEnded()) {
             consumer.cursor().onRequeued(0, offsetOf(entry));
         } else if (outcome == Outcome.ACCEPTED) {
@@ -187,7 +184,7 @@ final class StreamStore implements QueueStore {
         if (completion != null) {
             completion.succeed(queue.loop());
         }
-        parts.dispatcher().reoffer(consumer);
+        queue.dispatcher().reoffer(consumer);
     }
 
     @Override

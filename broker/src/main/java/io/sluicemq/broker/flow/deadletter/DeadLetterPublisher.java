@@ -60,7 +60,6 @@ public final class DeadLetterPublisher {
     private record PendingJournalWrite(DeadLetterRequest request, RoutingResult route) {}
 
     private final RoutingView host;
-    private final LoopTasks tasks;
     private final LoopStorage storage;
     private final LoopQueues queues;
     private final LoopMemoryTracker memory;
@@ -89,7 +88,6 @@ public final class DeadLetterPublisher {
             BiPredicate<QueueSpec, String> createOnDemand) {
         this.router = new DeadLetterRouter(host, tasks, memory, metrics, routeWatchers, createOnDemand, this);
         this.host = host;
-        this.tasks = tasks;
         this.storage = storage;
         this.queues = queues;
         this.memory = memory;

@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 
 /** Counts and logs one loop's slow consumers. Logging is rate-limited because clients can trigger it at will. */
 @LoopOwned
-public final class SlowConsumerReporter implements SlowConsumerListener {
+public final class SlowConsumerReporter {
 
     private static final Logger LOG = LoggerFactory.getLogger(SlowConsumerReporter.class);
 
@@ -41,7 +41,7 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
         return byAction[action.ordinal()];
     }
 
-    @Override
+    /** Reports that a consumer or offline subscription has become slow, and the action taken. */
     public void onSlow(SlowConsumerEvent consumer, SlowConsumerEvent.Action action) {
         counters.increment(Counter.SLOW_CONSUMERS);
         counters.increment(Counter.SLOW_CONSUMERS_FOUND);
@@ -62,7 +62,6 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
                 consumer.others() == 0 ? "" : ", other consumers: " + consumer.others(), describe(action));
     }
 
-    @Override
     public void onSlowEnded(SlowConsumerEvent consumer, SlowConsumerEvent.EndReason end) {
         counters.decrement(Counter.SLOW_CONSUMERS);
         LogEvent.CONSUMER_RECOVERED.log(LOG, ended, loop.nanoTime(), "Slow consumer cleared: {} after {} ms: {}",
@@ -75,7 +74,7 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
                 });
     }
 
-    @Override
+    /** Reports drops in the last {@code sinceMillis}; the shortfall is the extra capacity needed to avoid them. */
     public void onRingDrops(String queue, long messages, long bytes, long sinceMillis, long shortfallMessages,
             long shortfallBytes) {
         LogEvent.OLDEST_MESSAGES_DROPPED.log(LOG, cycled, loop.nanoTime(),

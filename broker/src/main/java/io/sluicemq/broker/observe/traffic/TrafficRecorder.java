@@ -1,5 +1,7 @@
 package io.sluicemq.broker.observe.traffic;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.TrafficSample;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -79,7 +81,7 @@ public final class TrafficRecorder {
         changed.remove(queue);
         sampling.remove(queue);
         release(queue);
-        int[] now = queue.totals().get();
+        int[] now = queue.totals.get();
         Arrays.fill(now, TrafficSeries.COUNTERS, TrafficSeries.COLUMNS, 0);
         addToHost(queue, now);
     }
@@ -95,12 +97,12 @@ public final class TrafficRecorder {
         replacements = 0;
         lightestWeight = 0;
         for (TrafficSeries each : List.copyOf(stored)) {
-            each.setWeight(each.weight() * DECAY);
-            if (interval - each.lastInterval() > TrafficSeries.INTERVALS) {
+            each.weight *= DECAY;
+            if (interval - each.lastInterval > TrafficSeries.INTERVALS) {
                 release(each);
             }
         }
-        sample(all, all.totals().get(), interval, LOOP_PRIORITY);
+        sample(all, all.totals.get(), interval, LOOP_PRIORITY);
         sampling = changed;
         changed = new LinkedHashSet<>();
         sampleQueues(interval);
@@ -109,7 +111,7 @@ public final class TrafficRecorder {
     private void sampleQueues(int interval) {
         for (int left = BATCH_SIZE; left > 0 && !sampling.isEmpty(); left--) {
             TrafficSeries queue = sampling.removeFirst();
-            int[] now = queue.totals().get();
+            int[] now = queue.totals.get();
             addToHost(queue, now);
             sample(queue, now, interval, 1);
         }
@@ -118,7 +120,7 @@ public final class TrafficRecorder {
             return;
         }
         replacements = 0;
-        hosts.values().forEach(host -> sample(host.series, host.series.totals().get(), interval, HOST_PRIORITY));
+        hosts.values().forEach(host -> sample(host.series, host.series.totals.get(), interval, HOST_PRIORITY));
         completed = interval;
         long elapsed = loop.nanoTime() - originNanos;
         int next = (int) Math.max(interval, elapsed / INTERVAL_NANOS) + 1;
@@ -126,41 +128,41 @@ public final class TrafficRecorder {
     }
 
     private void addToHost(TrafficSeries queue, int[] now) {
-        HostTraffic host = hosts.computeIfAbsent(queue.virtualHost(), name -> {
+        HostTraffic host = hosts.computeIfAbsent(queue.virtualHost, name -> {
             int[] totals = new int[TrafficSeries.COLUMNS];
             return new HostTraffic(totals, new TrafficSeries(name, totals::clone));
         });
         for (int column = 0; column < now.length; column++) {
-            host.totals[column] += now[column] - queue.last()[column];
+            host.totals[column] += now[column] - queue.last[column];
         }
     }
 
     /** Interval 0 only sets the baseline, which includes recovered messages. */
     private void sample(TrafficSeries series, int[] now, int interval, float priority) {
-        if (interval > 0 && !Arrays.equals(now, series.last())) {
+        if (interval > 0 && !Arrays.equals(now, series.last)) {
             int[] row = series.rowOf(now);
             float activity = 1;
             for (int value : row) {
                 activity += Math.abs((float) value);
             }
-            series.setWeight(Math.max(series.hasRing() ? series.weight() : 0, priority * activity));
+            series.weight = Math.max(series.hasRing() ? series.weight : 0, priority * activity);
             if (series.hasRing() || allocate(series, interval)) {
                 series.write(interval, row);
             } else {
-                series.setFirstInterval(interval + 1);
+                series.firstInterval = interval + 1;
             }
         }
-        series.setLast(now);
+        series.last = now;
     }
 
     private boolean allocate(TrafficSeries series, int interval) {
         if (stored.size() >= maxRings) {
-            if (replacements == MAX_REPLACEMENTS || series.weight() <= 2 * lightestWeight) {
+            if (replacements == MAX_REPLACEMENTS || series.weight <= 2 * lightestWeight) {
                 return false;
             }
-            TrafficSeries lightest = Collections.min(stored, Comparator.comparingDouble(each -> each.weight()));
-            lightestWeight = lightest.weight();
-            if (series.weight() <= 2 * lightestWeight) {
+            TrafficSeries lightest = Collections.min(stored, Comparator.comparingDouble(each -> each.weight));
+            lightestWeight = lightest.weight;
+            if (series.weight <= 2 * lightestWeight) {
                 return false;
             }
             replacements++;
@@ -198,7 +200,7 @@ public final class TrafficRecorder {
 
     private List<TrafficSample> read(List<TrafficSeries> parts) {
         int first = parts.stream()
-                .mapToInt(each -> each.firstInterval())
+                .mapToInt(each -> each.firstInterval)
                 .reduce(Math.max(1, completed - TrafficSeries.INTERVALS + 1), Math::max);
         List<TrafficSample> samples = new ArrayList<>();
         for (int interval = first; interval <= completed; interval++) {
@@ -224,5 +226,79 @@ public final class TrafficRecorder {
                 .map(each -> each.getValue().stream()
                         .reduce(new TrafficSample(originMillis + each.getKey(), 0, 0, 0, 0, 0, 0), TrafficSample::plus))
                 .toList();
+    }
+
+    /**
+     * The samples of one queue, virtual host or loop. It needs a ring buffer only while it has changed within the last
+     * hour; otherwise its latest totals describe the whole hour.
+     */
+    @LoopOwned
+    public static final class TrafficSeries {
+
+        /** In, out and acknowledged, which may overflow, followed by the gauges ready, unacknowledged and blocked. */
+        static final int COLUMNS = 6;
+        static final int COUNTERS = 3;
+        static final int INTERVALS = 360;
+        /** One more row than is reported, for the interval that is being sampled. */
+        private static final int ROWS = INTERVALS + 1;
+        static final long RING_BYTES = 64 + (long) ROWS * COLUMNS * Integer.BYTES;
+
+        private final String virtualHost;
+        private final Supplier<int[]> totals;
+        private int[] last = new int[COLUMNS];
+        /** The first interval after the latest change that could not be stored. */
+        private int firstInterval = 1;
+        private int lastInterval;
+        /** The recent peak of traffic and depth, which decides which series keep their ring buffers. */
+        private float weight;
+        private int @Nullable [] ring;
+
+        /** @param totals returns the current value of each column in a new array */
+        public TrafficSeries(String virtualHost, Supplier<int[]> totals) {
+            this.virtualHost = virtualHost;
+            this.totals = totals;
+        }
+
+        boolean hasRing() {
+            return ring != null;
+        }
+
+        void allocateRing(int interval) {
+            ring = new int[ROWS * COLUMNS];
+            lastInterval = interval - ROWS;
+        }
+
+        void releaseRing() {
+            ring = null;
+            firstInterval = Math.max(firstInterval, lastInterval + 1);
+        }
+
+        /** Converts totals to the values of an interval. */
+        int[] rowOf(int[] now) {
+            int[] row = now.clone();
+            for (int column = 0; column < COUNTERS; column++) {
+                row[column] -= last[column];
+            }
+            return row;
+        }
+
+        /** Stores a row, after unchanged rows for the intervals since the previous one. */
+        void write(int interval, int[] row) {
+            int[] unchanged = rowOf(last);
+            for (int each = Math.max(lastInterval, interval - ROWS) + 1; each <= interval; each++) {
+                System.arraycopy(each == interval ? row : unchanged, 0, requireNonNull(ring), offset(each), COLUMNS);
+            }
+            lastInterval = interval;
+        }
+
+        int[] read(int interval) {
+            return ring == null || interval > lastInterval
+                    ? rowOf(last)
+                    : Arrays.copyOfRange(ring, offset(interval), offset(interval) + COLUMNS);
+        }
+
+        private static int offset(int interval) {
+            return Math.floorMod(interval, ROWS) * COLUMNS;
+        }
     }
 }

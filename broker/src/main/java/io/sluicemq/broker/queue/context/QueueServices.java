@@ -11,7 +11,7 @@ import io.sluicemq.broker.observe.event.EventSource;
 import io.sluicemq.broker.observe.metrics.QueueCounters;
 import io.sluicemq.broker.observe.traffic.TrafficRecorder;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
-import io.sluicemq.broker.resource.memory.QueueMemoryAccounting;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -28,7 +28,7 @@ import java.util.function.Consumer;
  * @param frozen whether the virtual host is frozen, so that no timer may change its queues
  */
 public record QueueServices(
-        Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficRecorder traffic,
+        Loop loop, LoopMemoryTracker memory, QueueCounters counters, TrafficRecorder traffic,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
         Share unackedMemory, Share searchMemory, EventSource events, PerNameCounter topicConsumers,
         BooleanSupplier frozen) {

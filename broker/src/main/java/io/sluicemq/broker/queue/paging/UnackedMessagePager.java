@@ -8,7 +8,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.container.PageOutBudget;
-import io.sluicemq.broker.resource.memory.QueueMemoryAccounting;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 
 /**
  * Pages out a queue's unacknowledged messages, oldest first, once they have reached their consumer's socket. It starts
@@ -35,7 +35,7 @@ final class UnackedMessagePager {
         if (queue.isRemoved()) {
             return queue.unacked().pageableBytes() > 0;
         }
-        QueueMemoryAccounting memory = queue.memory();
+        LoopMemoryTracker memory = queue.memory();
         long share = memory.isLow() ? memory.maxResidentBytesWhenLow() / 2 : memory.maxResidentBytes();
         return queue.unacked().pageableBytes() > share;
     }

@@ -33,7 +33,7 @@ import io.sluicemq.broker.queue.index.UnackedMessages;
 import io.sluicemq.broker.queue.search.SearchIndex;
 import io.sluicemq.broker.resource.capacity.CapacityAccount;
 import io.sluicemq.broker.resource.capacity.TopicRing;
-import io.sluicemq.broker.resource.memory.QueueMemoryAccounting;
+import io.sluicemq.broker.resource.memory.LoopMemoryTracker;
 import io.sluicemq.broker.settings.options.QueueOptions;
 import java.lang.ref.WeakReference;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +53,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     private final QueueJournal journal;
     private final DeadLetterSink deadLetters;
-    private final QueueMemoryAccounting memory;
+    private final LoopMemoryTracker memory;
     private final QueueServices services;
     private final Holder holder;
 
@@ -133,7 +133,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return deadLetters;
     }
 
-    public final QueueMemoryAccounting memory() {
+    public final LoopMemoryTracker memory() {
         return memory;
     }
 
@@ -197,12 +197,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return options;
     }
 
-    protected final boolean removed() {
-        return removed;
-    }
-
-    protected final void setRemoved(boolean removed) {
-        this.removed = removed;
+    protected final void markRemoved() {
+        removed = true;
     }
 
     @Override

@@ -5,7 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent.Action;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent.EndReason;
-import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
+import io.sluicemq.broker.observe.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
@@ -24,14 +24,14 @@ final class OfflineSubscriptionCheck {
 
     private final QueueState queue;
     private final OldestMessageAge ages;
-    private final SlowConsumerListener listener;
+    private final SlowConsumerReporter listener;
     /** The message count at the last check, if a threshold was exceeded then. */
     private long previousMessages = WITHIN_THRESHOLDS;
     private boolean tooSlow;
     private long sinceNanos;
     private @Nullable String exceededThresholds;
 
-    OfflineSubscriptionCheck(QueueState queue, OldestMessageAge ages, SlowConsumerListener listener) {
+    OfflineSubscriptionCheck(QueueState queue, OldestMessageAge ages, SlowConsumerReporter listener) {
         this.queue = queue;
         this.ages = ages;
         this.listener = listener;

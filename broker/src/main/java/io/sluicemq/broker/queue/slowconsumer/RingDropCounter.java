@@ -1,7 +1,7 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
+import io.sluicemq.broker.observe.metrics.SlowConsumerReporter;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
 
@@ -27,7 +27,7 @@ final class RingDropCounter {
     }
 
     /** Reports and resets the unreported drops, unless there are none or the interval has not elapsed. */
-    void report(QueueState queue, SlowConsumerListener listener, long nowNanos, long intervalNanos) {
+    void report(QueueState queue, SlowConsumerReporter listener, long nowNanos, long intervalNanos) {
         if (messages > 0 && nowNanos - sinceNanos >= intervalNanos) {
             long sinceMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - sinceNanos);
             listener.onRingDrops(queue.toString(), messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);

@@ -8,9 +8,11 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent.Action;
 import io.sluicemq.broker.observe.metrics.SlowConsumerEvent.EndReason;
-import io.sluicemq.broker.observe.metrics.SlowConsumerListener;
+import io.sluicemq.broker.observe.metrics.SlowConsumerReporter;
+import io.sluicemq.broker.queue.entry.ConsumerActivityListener;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.resource.capacity.EffectiveQueueLimits;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -41,7 +43,7 @@ public final class SlowConsumerDetector {
     private final OldestMessageAge ages;
     private final RingDropCounter ringDrops = new RingDropCounter();
     private final OfflineSubscriptionCheck offline;
-    private final SlowConsumerListener listener;
+    private final SlowConsumerReporter listener;
     private @Nullable SlowConsumerSettings settings;
     private SubscriptionKind kind = SubscriptionKind.NONE;
     private long checkedNanos;
@@ -51,7 +53,7 @@ public final class SlowConsumerDetector {
     /** Number of unfiltered consumers that share the queue. */
     private long sharing;
 
-    public SlowConsumerDetector(QueueState queue, SlowConsumerListener listener) {
+    public SlowConsumerDetector(QueueState queue, SlowConsumerReporter listener) {
         this.queue = queue;
         this.listener = listener;
         this.limits = new EffectiveQueueLimits(queue.account());
@@ -114,7 +116,7 @@ public final class SlowConsumerDetector {
     public void onConsumerAdded(QueueConsumer consumer) {
         if (settings != null) {
             consumer.setListener(new ConsumerProgress(settings, consumer, queue.ready()));
-            progress(consumer).setIdle(true);
+            progress(consumer).idle = true;
             if (!consumer.browses()) {
                 offline.reset(settings, EndReason.CONSUMER_ATTACHED);
             }
@@ -124,12 +126,12 @@ public final class SlowConsumerDetector {
     /** Called after a consumer was removed; returns whether the queue must be deleted. */
     public boolean onConsumerRemoved(QueueConsumer consumer) {
         boolean lastDisconnected =
-                consumer.listener() != null && progress(consumer).disconnecting()
+                consumer.listener() != null && progress(consumer).disconnecting
                         && !queue.consumers().hasNonBrowsing();
         boolean delete = lastDisconnected && deletesQueue();
-        if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow()) {
+        if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow) {
             // The remaining backlog continues the same episode and is not reported again.
-            progress(consumer).setSlow(!offline.continueEpisode(activeSettings(), progress(consumer).slowSinceNanos()));
+            progress(consumer).slow = !offline.continueEpisode(activeSettings(), progress(consumer).slowSinceNanos);
         }
         stopTracking(consumer, EndReason.REMOVED);
         if (settings != null) {
@@ -139,15 +141,15 @@ public final class SlowConsumerDetector {
     }
 
     private void stopTracking(QueueConsumer consumer, EndReason reason) {
-        if (consumer.listener() != null && progress(consumer).slow()) {
+        if (consumer.listener() != null && progress(consumer).slow) {
             reportEnd(consumer, reason, measure(consumer, false));
         }
         consumer.setListener(null);
     }
 
     private void reportEnd(QueueConsumer consumer, EndReason reason, ConsumerLag lag) {
-        progress(consumer).setSlow(false);
-        listener.onSlowEnded(event(consumer, lag, List.of(), progress(consumer).slowSinceNanos()), reason);
+        progress(consumer).slow = false;
+        listener.onSlowEnded(event(consumer, lag, List.of(), progress(consumer).slowSinceNanos), reason);
     }
 
     private boolean deletesQueue() {
@@ -159,7 +161,7 @@ public final class SlowConsumerDetector {
     /** Notes whether a consumer is idle after the dispatch that follows a settlement or socket write. */
     public void checkIdle(QueueConsumer consumer) {
         if (consumer.listener() != null && isIdle(consumer)) {
-            progress(consumer).setIdle(true);
+            progress(consumer).idle = true;
         }
     }
 
@@ -170,7 +172,7 @@ public final class SlowConsumerDetector {
         }
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
                 && (queue.ready().size() == 0 || consumer.canTake()
-                        || (consumer.isAtLimit() && !consumer.isClientBufferFull() && !progress(consumer).byBacklog()));
+                        || (consumer.isAtLimit() && !consumer.isClientBufferFull() && !progress(consumer).byBacklog));
     }
 
     /** Returns whether deliveries are stopped in a way that exempts the consumer. */
@@ -185,7 +187,7 @@ public final class SlowConsumerDetector {
         }
         return !consumer.filters()
                 || (consumer.mayMatch() && !consumer.canTake()
-                        && consumer.delivered() == progress(consumer).deliveredBefore());
+                        && consumer.delivered() == progress(consumer).deliveredBefore);
     }
 
     /** Checks all consumers; called once per period. */
@@ -236,7 +238,7 @@ public final class SlowConsumerDetector {
     private void findOldest() {
         for (QueueConsumer consumer : queue.consumers().all()) {
             if (consumer.listener() != null) {
-                progress(consumer).setOldestUnsettledMillis(Long.MAX_VALUE);
+                progress(consumer).oldestUnsettledMillis = Long.MAX_VALUE;
             }
         }
         if (activeSettings().maxAgeMillis() == SlowConsumerSettings.NONE) {
@@ -247,8 +249,8 @@ public final class SlowConsumerDetector {
             ConsumerProgress progress =
                     entry.consumer() == null ? null : (ConsumerProgress) entry.consumer().listener();
             if (progress != null) {
-                progress.setOldestUnsettledMillis(Math.min(progress.oldestUnsettledMillis(),
-                        OldestMessageAge.readySinceMillis(entry.queuedMessage())));
+                progress.oldestUnsettledMillis = Math.min(progress.oldestUnsettledMillis,
+                        OldestMessageAge.readySinceMillis(entry.queuedMessage()));
             }
             entry = entry.next();
         }
@@ -256,23 +258,23 @@ public final class SlowConsumerDetector {
 
     private void check(QueueConsumer consumer) {
         ConsumerProgress progress = progress(consumer);
-        progress.setCountsReady(countsReady(consumer));
-        progress.setByBacklog(kind != SubscriptionKind.NONE && progress.countsReady());
+        progress.countsReady = countsReady(consumer);
+        progress.byBacklog = kind != SubscriptionKind.NONE && progress.countsReady;
         ConsumerLag lag = measure(consumer, true);
         boolean idle = isIdle(consumer) || isStopped(consumer) || consumer.replicationWaitNanos() > periodNanos / 2;
         boolean eligible =
-                progress.started() && !progress.idle() && !idle && progress.wasBusy() && consumer.isLocal()
+                progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
                         && queue.consumers().isEligible(consumer) && !queue.dequeue().isDeadLetterBacklogFull();
         List<String> exceeded = eligible ? exceeded(consumer, lag) : List.of();
-        boolean wasIdle = progress.idle() || idle;
+        boolean wasIdle = progress.idle || idle;
         progress.startPeriod(idle);
-        if (progress.disconnecting()) {
+        if (progress.disconnecting) {
             return;
         }
         if (isSendingLarge(consumer)) {
             querySentBytes(consumer, lag, exceeded, wasIdle);
         } else {
-            progress.setSentBytes(-1);
+            progress.sentBytes = -1;
             applyPolicy(consumer, lag, exceeded, wasIdle);
         }
     }
@@ -285,20 +287,20 @@ public final class SlowConsumerDetector {
     /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
     private void querySentBytes(QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, boolean wasIdle) {
         ConsumerProgress progress = progress(consumer);
-        if (progress.queryInFlight()) {
+        if (progress.queryInFlight) {
             return;
         }
-        progress.setQueryInFlight(true);
+        progress.queryInFlight = true;
         ConsumerTarget sink = consumer.sink();
         queue.loop().send(consumer.clientLoop(), () -> {
             long sent = sink.sentBytes();
             consumer.clientLoop().send(queue.loop(), () -> {
-                progress.setQueryInFlight(false);
+                progress.queryInFlight = false;
                 if (consumer.listener() != progress) {
                     return; // the consumer ended or the settings changed
                 }
-                boolean advanced = progress.sentBytes() < 0 || progress.sentBytes() != sent;
-                progress.setSentBytes(sent);
+                boolean advanced = progress.sentBytes < 0 || progress.sentBytes != sent;
+                progress.sentBytes = sent;
                 applyPolicy(consumer, lag, advanced ? List.of() : exceeded, wasIdle);
                 unblockIfCaughtUp();
             });
@@ -307,13 +309,13 @@ public final class SlowConsumerDetector {
 
     private ConsumerLag measure(QueueConsumer consumer, boolean withRate) {
         ConsumerProgress progress = progress(consumer);
-        long oldest = progress.oldestUnsettledMillis();
-        if (activeSettings().maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady()) {
+        long oldest = progress.oldestUnsettledMillis;
+        if (activeSettings().maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady) {
             oldest = Math.min(oldest, ages.oldestReadyMillis());
         }
         return new ConsumerLag(
                 progress.messages(), progress.bytes(), ages.ageMillis(oldest),
-                withRate && progress.started() ? progress.processedInPeriod() * 1e9 / periodNanos : -1);
+                withRate && progress.started ? progress.processedInPeriod() * 1e9 / periodNanos : -1);
     }
 
     /** Describes the thresholds exceeded since the last check. */
@@ -322,8 +324,8 @@ public final class SlowConsumerDetector {
         long processed = progress.processedInPeriod();
         SlowConsumerThresholds thresholds = new SlowConsumerThresholds(activeSettings());
         // Extrapolate to all sharing consumers, so that only those doing less than their share are slow.
-        long netDrain = progress.countsReady() ? sharing * processed - arrived : processed;
-        List<String> exceeded = thresholds.exceeded(lag, progress.minMessages(), progress.minBytes(), netDrain);
+        long netDrain = progress.countsReady ? sharing * processed - arrived : processed;
+        List<String> exceeded = thresholds.exceeded(lag, progress.minMessages, progress.minBytes, netDrain);
         if (thresholds.isBelowRate(processed, periodNanos)) {
             exceeded.add(thresholds.describeRate(lag));
         }
@@ -345,17 +347,17 @@ public final class SlowConsumerDetector {
         ConsumerProgress progress = progress(consumer);
         if (exceeded.isEmpty()) {
             // Blocking producers shortens the queue, so only running idle proves that the consumer caught up.
-            if (progress.slow() && (wasIdle || activeSettings().policy() != SlowConsumerPolicy.FLOW)) {
+            if (progress.slow && (wasIdle || activeSettings().policy() != SlowConsumerPolicy.FLOW)) {
                 reportEnd(consumer, EndReason.RECOVERED, lag);
             }
             return;
         }
-        boolean newlySlow = !progress.slow();
+        boolean newlySlow = !progress.slow;
         if (newlySlow) {
-            progress.setSlow(true);
-            progress.setSlowSinceNanos(checkedNanos - periodNanos);
-            progress.setExceededThresholds(String.join(", ", exceeded));
-            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos()), action());
+            progress.slow = true;
+            progress.slowSinceNanos = checkedNanos - periodNanos;
+            progress.exceededThresholds = String.join(", ", exceeded);
+            listener.onSlow(event(consumer, lag, exceeded, progress.slowSinceNanos), action());
         }
         switch (activeSettings().policy()) {
             case DELETE -> disconnect(consumer);
@@ -376,7 +378,7 @@ public final class SlowConsumerDetector {
     }
 
     private void disconnect(QueueConsumer consumer) {
-        progress(consumer).setDisconnecting(true);
+        progress(consumer).disconnecting = true;
         ConsumerTarget sink = consumer.sink();
         ConsumerTarget.DisconnectScope scope = activeSettings().disconnectScope();
         // Deferred, because on the same loop it would remove the consumer in the middle of the check.
@@ -400,7 +402,7 @@ public final class SlowConsumerDetector {
             return;
         }
         for (QueueConsumer consumer : queue.consumers().all()) {
-            if (consumer.listener() != null && progress(consumer).slow()) {
+            if (consumer.listener() != null && progress(consumer).slow) {
                 limits.blockReason(blockedReason(consumer)); // a different consumer may be the cause now
                 return;
             }
@@ -415,8 +417,8 @@ public final class SlowConsumerDetector {
     /** Returns a noun phrase for the cause of blocking. */
     private String blockedReason(QueueConsumer consumer) {
         return "consumer '" + consumer.spec().tag() + "' of " + consumer.client() + ", slow since "
-                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos(), queue.loop()) + " with "
-                + progress(consumer).exceededThresholds()
+                + OldestMessageAge.toInstant(progress(consumer).slowSinceNanos, queue.loop()) + " with "
+                + progress(consumer).exceededThresholds
                 + " (policy flow)";
     }
 
@@ -462,14 +464,14 @@ public final class SlowConsumerDetector {
         long sinceNanos = Math.max(1, queue.loop().nanoTime() - checkedNanos);
         return new ConsumerLag(
                 now.messages(), now.bytes(), now.oldestMillis(),
-                progress.started() ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
+                progress.started ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
     }
 
     /** Returns how long a consumer has been slow; negative if it is not. */
     public long slowMillis(QueueConsumer consumer) {
-        return consumer.listener() == null || !progress(consumer).slow()
+        return consumer.listener() == null || !progress(consumer).slow
                 ? -1
-                : TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - progress(consumer).slowSinceNanos());
+                : TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - progress(consumer).slowSinceNanos);
     }
 
     /** Call only for a consumer that has a listener, which only this class sets. */
@@ -480,5 +482,92 @@ public final class SlowConsumerDetector {
     /** Call only while detection is enabled. */
     private SlowConsumerSettings activeSettings() {
         return requireNonNull(settings);
+    }
+
+    /**
+     * One consumer's activity since the last slow-consumer check. Owned by the queue's loop. {@link #minMessages} and
+     * {@link #minBytes} are the minimum of its backlog, sampled at that check and after each settlement.
+     */
+    private static final class ConsumerProgress implements ConsumerActivityListener {
+
+        private final boolean countsBytes;
+        private final QueueConsumer consumer;
+        private final ReadyMessages ready;
+        /** Whether ready messages count towards its backlog; false if it may receive only some of them. */
+        private boolean countsReady = true;
+        /** Whether it is judged by its backlog alone, so that having no credit does not exempt it. */
+        private boolean byBacklog;
+        /** Whether the consumer existed at the last check. */
+        private boolean started;
+        /** Whether it was idle or stopped by its client at any time in this period. */
+        private boolean idle;
+        private long deliveredBefore;
+        private boolean busyBefore;
+
+        private long processed;
+        private long processedBefore;
+        private long minMessages;
+        private long minBytes;
+        /** Publish time of its oldest unsettled message; {@link Long#MAX_VALUE} if none. */
+        private long oldestUnsettledMillis = Long.MAX_VALUE;
+        /** Bytes sent to the socket, as last reported by the connection's loop; negative if unknown. */
+        private long sentBytes = -1;
+        private boolean queryInFlight;
+        private boolean slow;
+        private long slowSinceNanos;
+        private @Nullable String exceededThresholds;
+        private boolean disconnecting;
+
+        ConsumerProgress(SlowConsumerSettings settings, QueueConsumer consumer, ReadyMessages ready) {
+            this.consumer = consumer;
+            this.ready = ready;
+            this.countsBytes = settings.maxBytes() != SlowConsumerSettings.NONE;
+        }
+
+        @Override
+        public void onSettled(boolean consumed) {
+            if (consumed) {
+                processed++;
+            }
+            minMessages = Math.min(minMessages, messages());
+            if (countsBytes) {
+                minBytes = Math.min(minBytes, bytes());
+            }
+        }
+
+        @Override
+        public void onStopped(boolean byClient) {
+            idle |= !byClient || !byBacklog;
+        }
+
+        long messages() {
+            return (long) consumer.unsettled() + (countsReady ? ready.size() : 0);
+        }
+
+        long bytes() {
+            return consumer.unsettledBytes() + (countsReady ? ready.sizeBytes() : 0);
+        }
+
+        long processedInPeriod() {
+            return consumer.isPresettled() ? consumer.delivered() - deliveredBefore : processed - processedBefore;
+        }
+
+        boolean wasBusy() {
+            return byBacklog || busyBefore || isBusy() || consumer.delivered() > deliveredBefore;
+        }
+
+        private boolean isBusy() {
+            return consumer.unsettled() > 0 || !consumer.isWindowOpen() || consumer.isClientBufferFull();
+        }
+
+        void startPeriod(boolean isIdle) {
+            started = true;
+            idle = isIdle;
+            deliveredBefore = consumer.delivered();
+            busyBefore = isBusy();
+            processedBefore = processed;
+            minMessages = messages();
+            minBytes = countsBytes ? bytes() : 0;
+        }
     }
 }

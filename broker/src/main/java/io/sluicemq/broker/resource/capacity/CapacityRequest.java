@@ -6,8 +6,18 @@ import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A request for capacity waiting at a {@link BlockedProducerGate}. Immutable; compared by identity. */
-public final class CapacityRequest {
+/**
+ * A request for capacity waiting at a {@link BlockedProducerGate}. Immutable; compared by identity.
+ *
+ * @param loop the requester's loop
+ * @param internal whether the broker itself is the requester, which takes priority over producers
+ * @param bytes the largest useful grant
+ * @param sinceNanos when the oldest publish was blocked
+ * @param limits the account limits that the requester observed
+ */
+public record CapacityRequest(
+        CapacityAccount account, Requester requester, Loop loop, boolean internal, long minBytes, long minMessages,
+        long bytes, long messages, long sinceNanos, AddressLimits limits) {
 
     /** The owner of a request. Called on its own loop, except for the constant display names and policy. */
     public interface Requester {
@@ -51,66 +61,9 @@ public final class CapacityRequest {
         long parkedBytes();
     }
 
-    private final CapacityAccount account;
-    private final Requester requester;
-    private final Loop loop;
-    private final boolean internal;
-    private final long minBytes;
-    private final long minMessages;
-    private final long bytes;
-    private final long messages;
-    private final long sinceNanos;
-    private final AddressLimits limits;
-
-    /**
-     * @param loop the requester's loop
-     * @param internal whether the broker itself is the requester, which takes priority over producers
-     * @param bytes the largest useful grant
-     * @param sinceNanos when the oldest publish was blocked
-     * @param limits the account limits that the requester observed
-     */
-    public CapacityRequest(
-            CapacityAccount account,
-            Requester requester,
-            Loop loop,
-            boolean internal,
-            long minBytes,
-            long minMessages,
-            long bytes,
-            long messages,
-            long sinceNanos,
-            AddressLimits limits) {
-        this.account = account;
-        this.requester = requester;
-        this.loop = loop;
-        this.internal = internal;
-        this.minBytes = minBytes;
-        this.minMessages = minMessages;
-        this.bytes = bytes;
-        this.messages = messages;
-        this.sinceNanos = sinceNanos;
-        this.limits = limits;
-    }
-
     /** Whether it stands for confirmed messages that were deferred, and not for a producer. */
     public boolean isDeferred() {
         return requester.deferredIn() != null;
-    }
-
-    public CapacityAccount account() {
-        return account;
-    }
-
-    public Requester requester() {
-        return requester;
-    }
-
-    public Loop loop() {
-        return loop;
-    }
-
-    public long sinceNanos() {
-        return sinceNanos;
     }
 
     /** Whether this waiting request would fit, but usage is above the resume threshold. Callable on any loop. */
@@ -118,27 +71,13 @@ public final class CapacityRequest {
         return !internal && account.fits(minBytes, minMessages) && account.isAboveResumeThreshold();
     }
 
-    AddressLimits limits() {
-        return limits;
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return this == other;
     }
 
-    public boolean internal() {
-        return internal;
-    }
-
-    public long minBytes() {
-        return minBytes;
-    }
-
-    public long minMessages() {
-        return minMessages;
-    }
-
-    long bytes() {
-        return bytes;
-    }
-
-    long messages() {
-        return messages;
+    @Override
+    public int hashCode() {
+        return System.identityHashCode(this);
     }
 }

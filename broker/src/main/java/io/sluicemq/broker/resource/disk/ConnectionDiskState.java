@@ -31,16 +31,17 @@ public final class ConnectionDiskState {
         this.waitingBytes = waitingBytes;
     }
 
-    long sampledBytes() {
-        return sampledBytes;
+    /** Adds its size to a sample, and returns whether it uses any space. */
+    boolean addTo(DiskShares.Sample sample) {
+        sampledBytes = bytes();
+        sample.add(holder, sampledBytes, sampledBytes);
+        return sampledBytes > 0;
     }
 
-    void setSampledBytes(long sampledBytes) {
-        this.sampledBytes = sampledBytes;
-    }
-
-    Holder holder() {
-        return holder;
+    void reportTo(LoopDiskTracker.Report report) {
+        if (sampledBytes > 0) {
+            report.add(holder, sampledBytes, limited);
+        }
     }
 
     long bytes() {

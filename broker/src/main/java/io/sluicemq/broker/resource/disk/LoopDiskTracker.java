@@ -193,9 +193,7 @@ public final class LoopDiskTracker {
         }
         connectionsUseSpace = false;
         for (ConnectionDiskState each : connections) {
-            each.setSampledBytes(each.bytes());
-            connectionsUseSpace |= each.sampledBytes() > 0;
-            sample.add(each.holder(), each.sampledBytes(), each.sampledBytes());
+            connectionsUseSpace |= each.addTo(sample);
         }
         return tracked.size() + connections.size();
     }
@@ -219,9 +217,7 @@ public final class LoopDiskTracker {
                 && !deadLettered.containsKey(queue));
         for (ConnectionDiskState connection : connections) {
             changed |= connection.update(shares);
-            if (connection.sampledBytes() > 0) {
-                report.add(connection.holder(), connection.sampledBytes(), connection.isLimited());
-            }
+            connection.reportTo(report);
         }
         return changed;
     }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Accounts for one loop's message memory and reports it to the {@link MemoryBudget}. Owned by that loop. */
 @LoopOwned
-public final class LoopMemoryTracker implements QueueMemoryAccounting {
+public final class LoopMemoryTracker {
 
     private static final long REPORT_THRESHOLD_BYTES = 64L << 10;
     private static final long MIN_SHARE_BYTES = 4096;
@@ -91,19 +91,19 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         adjust(-bytes, -MemoryBudget.largePart(bytes));
     }
 
-    @Override
+    /** Counts a message that the queue keeps in memory. */
     public void retain(Message message) {
         charge(message.isFannedOut() ? Message.ENTRY_BYTES : message.memoryBytes());
     }
 
-    @Override
+    /** Drops the queue's reference to a message that it never retained. */
     public void releaseUnretained(Message message) {
         if (message.isFannedOut() && message.releaseReference()) {
             release(message.memoryBytes());
         }
     }
 
-    @Override
+    /** Reverses {@link #retain} and drops the queue's reference. */
     public void release(Message message) {
         if (!message.isFannedOut()) {
             release(message.memoryBytes());
@@ -113,7 +113,12 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         releaseUnretained(message);
     }
 
-    @Override
+    /**
+     * Accounts for a large message until it has reached a socket.
+     *
+     * @param client the identity of the receiving connection; null if the hold ends without its help
+     * @param retained whether the queue {@linkplain #retain retains} the message meanwhile
+     */
     public OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained) {
         byte[] content = message.headerBytes() > message.bodyBytes() || message.chunks() != null
                 ? message.header()
@@ -131,7 +136,6 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     }
 
     /** Adjusts usage that does not belong to large messages. */
-    @Override
     public void adjust(long deltaBytes) {
         adjust(deltaBytes, 0);
     }
@@ -193,13 +197,11 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     }
 
     /** Whether broker-wide usage exceeds half the budget. */
-    @Override
     public boolean isTight() {
         return tight;
     }
 
     /** Whether broker-wide usage exceeds the alarm threshold, so that queues must page out. */
-    @Override
     public boolean isLow() {
         return low;
     }
@@ -231,13 +233,11 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     }
 
     /** The bytes of ready messages that each queue may keep in memory before paging. */
-    @Override
     public long maxResidentBytes() {
         return Math.max(MIN_RESIDENT_BYTES, residentShareBytes());
     }
 
     /** The same limit without its minimum. During an alarm, a queue pages out before its producers are blocked. */
-    @Override
     public long maxResidentBytesWhenLow() {
         return Math.min(residentShareBytes(), holders.maxResidentBytes());
     }

@@ -7,7 +7,7 @@ import io.sluicemq.api.link.LinkConsumerSpec;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.QueueParts;
+import io.sluicemq.broker.queue.QueueCoordinator;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.MessageObserver;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -38,10 +38,10 @@ public final class QueueLinks implements MessageObserver {
 
     private final DemandTracker demand;
 
-    private QueueLinks(QueueParts parts) {
-        this.queue = parts.state();
-        this.dispatcher = parts.dispatcher();
-        this.pager = parts.pager();
+    private QueueLinks(QueueCoordinator queue) {
+        this.queue = queue;
+        this.dispatcher = queue.dispatcher();
+        this.pager = queue.pager();
         this.demand = new DemandTracker(this);
     }
 
