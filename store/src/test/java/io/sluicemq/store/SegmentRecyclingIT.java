@@ -21,7 +21,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -194,19 +193,19 @@ class SegmentRecyclingIT {
     }
 
     @Test
-    void shouldNotOverwriteAFileWithAHardLink(@TempDir Path source, @TempDir Path links, @TempDir Path target)
-            throws IOException {
-        try (RecyclingJournal writer = recycled(new FileSystemDisk(source), SMALL, FILLER)) {
-            writer.append(bytes("saved"));
-            try (Stream<Path> files = Files.list(source)) {
-                for (Path file : files.toList()) {
-                    Files.createLink(links.resolve(file.getFileName()), file);
-                }
-            }
-            writer.fillUntilSegment(6, FILLER);
-            JournalBackup.copy(links, target, (_, _) -> {});
+    void shouldNotOverwriteAFileWithAHardLink(@TempDir Path source, @TempDir Path links) throws IOException {
+        Disk files = new FileSystemDisk(source);
+        try (RecyclingJournal writer = recycled(files, SMALL, FILLER)) {
+            Path link = Files.createLink(links.resolve(RECYCLED), source.resolve(RECYCLED));
+            writer.fillUntilSegment(4, FILLER);
+            byte[] sealed = Files.readAllBytes(link);
+
+            writer.fillUntilSegment(9, FILLER);
+
+            assertThat(source.resolve(RECYCLED)).doesNotExist();
+            assertThat(header(files, 9L * SEGMENT).isRecycled()).as("later files are recycled").isTrue();
+            assertThat(link).hasBinaryContent(sealed);
         }
-        assertHoldsTheSavedRecord(target);
     }
 
     private static void assertHoldsTheSavedRecord(Path backup) throws IOException {

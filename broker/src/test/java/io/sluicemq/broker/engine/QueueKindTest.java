@@ -30,7 +30,9 @@ class QueueKindTest {
 
     private RecordingCallback<QueueStatus> declareAsBroker(String name, QueueKind kind) throws Exception {
         VirtualHost host = ((ServerSession) client.client).host();
-        QueueSpec spec = new QueueSpec(name, true, false, false, Map.of(), kind);
+        Map<String, Object> arguments =
+                kind == QueueKind.RETAINED ? Map.of("x-last-value-key", "AMQAddress") : Map.of();
+        QueueSpec spec = new QueueSpec(name, true, false, false, arguments, kind);
         QueueOptions options = QueueOptions.parse(spec, "/");
         return client.asks(reply -> host.topology().declareQueue(
                 new BrokerQueueOwner(host, "test"), spec, options, new CrossLoopCallback<>(client.loop, reply)));
