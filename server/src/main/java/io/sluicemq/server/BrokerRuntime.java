@@ -106,8 +106,8 @@ final class BrokerRuntime {
     }
 
     private void open(ServerConfig config) {
-        SettingsDocuments.checkShardFiles(config.data(), started.shards() != null);
         try {
+            SettingsDocuments.checkShardFiles(config.data(), started.shards() != null);
             data = config.data() == null ? DataDirectory.createTemporary() : DataDirectory.open(config.data());
             openSettings(config);
             if (started.cluster() == null) {

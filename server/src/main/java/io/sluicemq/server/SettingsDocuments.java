@@ -8,6 +8,8 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
@@ -68,8 +70,10 @@ final class SettingsDocuments {
     }
 
     /** Refuses, before anything is written, a data directory that this configuration would misread. */
-    static void checkShardFiles(@Nullable Path data, boolean shard) {
+    static void checkShardFiles(@Nullable Path data, boolean shard) throws DataDirectoryException {
         if (data != null && !shard && Files.exists(data.resolve(LocalShard.FILE))) {
+            // Only the catalog shows a partition, so an unsupported directory must not get the advice to delete it.
+            DataDirectory.checkReadable(data);
             throw new StartupException("data directory " + data + " belongs to a shard, but the configuration has no"
                     + " shards section; add it, or delete " + LocalShard.FILE + " to run this broker alone", null);
         }

@@ -115,8 +115,8 @@ class LinkConfigTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', value = {
         "queues: [q] | has no urls",
-        "queues: [q], remote-virtual-host: / | another of virtual-hosts",
-        "queues: [q], remote-virtual-host: missing | another of virtual-hosts",
+        "queues: [q], remote-virtual-host: / | to itself",
+        "queues: [q], remote-virtual-host: missing | refers to unknown virtual host",
         "queues: [q], remote-virtual-host: b, user: u, password: hunter2 | no user",
         "queues: [q], remote-virtual-host: b, protocol: amqp-0-9-1 | no user"
     })

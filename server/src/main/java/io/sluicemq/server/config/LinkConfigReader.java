@@ -95,12 +95,17 @@ public final class LinkConfigReader {
                     + " or a remote-virtual-host of this broker");
             return;
         }
-        if (remote.equals(local) || !virtualHosts.contains(remote)) {
-            report(LinkConfigKeys.REMOTE_VIRTUAL_HOST, "has no urls and links '" + local + "' to '" + remote
-                    + "': expected urls, or another of virtual-hosts: " + String.join(", ", virtualHosts));
+        if (remote.equals(local)) {
+            report(LinkConfigKeys.REMOTE_VIRTUAL_HOST, "links virtual host '" + local + "' to itself:"
+                    + " expected another virtual host, or the urls of another broker");
+        } else if (!virtualHosts.contains(remote)) {
+            report(LinkConfigKeys.REMOTE_VIRTUAL_HOST, "refers to unknown virtual host '" + remote
+                    + "': expected the urls of its broker, or one of virtual-hosts: "
+                    + String.join(", ", virtualHosts));
         }
         if (entry.has(LinkConfigKeys.USER) || entry.has(LinkConfigKeys.TLS) || isAmqp091()) {
-            report(LinkConfigKeys.URLS, "has no urls: expected urls, or no user, tls or amqp-0-9-1");
+            report(LinkConfigKeys.URLS, "has no urls, so it links two virtual hosts of this broker:"
+                    + " expected no user, tls or protocol amqp-0-9-1, or the urls of another broker");
         }
     }
 

@@ -174,6 +174,19 @@ public final class DataDirectory implements AutoCloseable {
         }
     }
 
+    /**
+     * Checks an existing directory without locking or changing it.
+     *
+     * @throws DataDirectoryException if it is foreign, unreadable or in an unsupported format
+     */
+    public static void checkReadable(Path path) throws DataDirectoryException {
+        try {
+            checkFormat(path);
+        } catch (IOException e) {
+            throw unusable(path, e);
+        }
+    }
+
     /** Whether the directory has a format file, of any version. */
     public static boolean isDataDirectory(Path path) {
         return Files.exists(path.resolve(FORMAT_FILE));
@@ -241,7 +254,8 @@ public final class DataDirectory implements AutoCloseable {
         if (!partitioned.isEmpty()) {
             throw DataDirectoryException.unsupported(path, "the partitioned virtual hosts " + partitioned,
                     "Start all shards with the build that wrote it, move the messages of these virtual hosts to ordinary"
-                            + " ones ('sluicemq export-messages' and 'import-messages'), and delete them");
+                            + " ones ('sluicemq export-messages --shard NAME' for each shard, then 'import-messages'),"
+                            + " and delete them");
         }
     }
 

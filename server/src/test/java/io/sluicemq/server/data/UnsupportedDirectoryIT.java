@@ -104,6 +104,10 @@ class UnsupportedDirectoryIT {
                 + (name.equals("member") ? "cluster: {node: n, nodes: {n: {host: 127.0.0.1}}}" : ""));
 
         assertRefused(SluiceMQ.builder().config(config), "the partitioned virtual hosts [jobs]", "export-messages");
+        if (name.equals("shard")) {
+            // Without a shards section, the usual advice is to delete the catalog, which would hide the partition.
+            assertRefused(SluiceMQ.builder(), "the partitioned virtual hosts [jobs]");
+        }
     }
 
     private static Map<String, byte[]> recordVersion(int version) {
